@@ -23,7 +23,10 @@ export const filterLivePools = ({ pools }: Pick<PoolTaskContext, 'pools'>): read
 export const readAllLivePools = async ({
   networkReader,
 }: Pick<TaskContext, 'networkReader'>): Promise<readonly PackedPool[]> =>
-  (await networkReader.getPackedPools()).filter((pool) => pool.deposited !== 0n && !isClosed(pool))
+  (await networkReader.getPackedPools()).filter(isLivePool)
+
+/** Returns whether a pool has deposited and is not closed, so that a balance proof covers it. */
+export const isLivePool = (pool: PackedPool): boolean => pool.deposited !== 0n && !isClosed(pool)
 
 /** Reads validators from a state, by default the newest provable one. Those that it lacks are left out. */
 export async function readValidators(

@@ -1,5 +1,5 @@
 import { formatEth, formatGwei } from '#common/amounts.ts'
-import { type Call, DEADLINE_URGENCY, type GasFunds, MAX_URGENCY } from '#contracts/ports.ts'
+import { type Call, type Contracts, DEADLINE_URGENCY, type GasFunds, MAX_URGENCY } from '#contracts/ports.ts'
 import { getSlotAt } from '#ethereum/spec/slots.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
 import { isWorthPaying, type ProofPlan } from '../state/proof-funding.ts'
@@ -24,7 +24,7 @@ export type GasJudge = (call: Call) => Promise<'pay' | 'wait' | 'restart'>
  * grow with the age of the last proof, because without proofs the network can be ended for good after `windDownAfter`.
  * The calls after the snapshot get at least `DEADLINE_URGENCY`, because its beacon state does not last.
  */
-export function getProofUrgency(context: Pick<TaskContext, 'contracts'>, { age, changesPause }: ProofStakes) {
+export function getProofUrgency(context: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> }, { age, changesPause }: Pick<ProofStakes, 'age' | 'changesPause'>) {
   const byAge = MAX_URGENCY * Math.min(1, age / getPeriodSeconds(context, 'windDownAfter')) ** 2
   const snapshot = Math.max(changesPause ? DEADLINE_URGENCY : 1, byAge)
   return { snapshot, proof: Math.max(snapshot, DEADLINE_URGENCY) }

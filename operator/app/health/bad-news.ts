@@ -2,11 +2,12 @@
 // of its own in docs/monitoring/alerts.yml, the finding must hold whenever that alert fires.
 
 import { listProducerPools, type NetworkState, type Pool } from '#client/network-state.ts'
-import { formatEth } from '#common/amounts.ts'
+import { formatEth, formatGwei } from '#common/amounts.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { formatIds, formatRoughDuration, formatTime } from '#common/text.ts'
 import type { ChainView, GasStatus } from '#contracts/ports.ts'
 import { getEpochStartTime, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import type { GasNeeds } from '#upkeep/state/gas-needs.ts'
 import type { BondLosses } from '../account/bond-losses.ts'
 import type { Incidents, Inclusion } from '../status/incidents.ts'
 import type { NetworkCondition } from '../status/network-condition.ts'
@@ -112,10 +113,20 @@ export function findWindDown({ condition, view, ownProducerIds = [] }: NewsFacts
 export function findLateProof({ condition, runningMs, now }: NewsFacts): Case | undefined {
   if (condition?.lateProof === undefined || (!condition.hasLaunched && runningMs < CATCH_UP_MS)) return undefined
 
-  const { lastProofAt, windDownFrom } = condition.lateProof
+  const { lastProofAt, windDownFrom, gasNeeds } = condition.lateProof
   const when = windDownFrom <= now ? 'now' : `from ${formatTime(windDownFrom)}`
   const burn = condition.isSlashingPaused ? ', which would burn all bonds' : ''
-  return `the last proof is ${formatRoughDuration((now - lastProofAt) / 1_000)} old. Without a new one, anyone can wind the network down ${when}${burn}`
+  const cause = `the last proof is ${formatRoughDuration((now - lastProofAt) / 1_000)} old. Without a new one, anyone can wind the network down ${when}${burn}`
+  return gasNeeds === undefined ? cause : { cause, advice: adviseOnGas(gasNeeds) }
+}
+
+function adviseOnGas({ balance, maxGasPrice, dailyGasBudget }: GasNeeds): string {
+  const steps = [
+    balance && `top up its gas account to at least ${formatEth(balance)}`,
+    maxGasPrice && `raise --max-gas-price to at least ${formatGwei(maxGasPrice)}`,
+    dailyGasBudget && `raise --daily-gas-budget to at least ${formatEth(dailyGasBudget)}`,
+  ].filter(Boolean)
+  return `this operator cannot afford a proof at the current gas price: ${steps.join(', and ')}. Or send a proof yourself with "openpools prove-balances"`
 }
 
 export function findOldCheckIns({ view, ownProducerIds = [], checkInValidityMs, runningMs, now }: NewsFacts) {

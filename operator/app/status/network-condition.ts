@@ -2,8 +2,11 @@ import { toBoundedCount } from '#client/network.ts'
 import { MAX_IDS } from '#client/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import { readPackedPools } from '#contracts/packed-pools.ts'
-import type { Contracts } from '#contracts/ports.ts'
+import type { Contracts, GasFunds } from '#contracts/ports.ts'
 import { getEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import { findGasNeeds, type GasNeeds } from '#upkeep/state/gas-needs.ts'
+import { getProofUrgency } from '#upkeep/tasks/proof-gas.ts'
+import { isLivePool } from '#upkeep/tasks/pools.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 
 /** How the whole network is doing, according to its contracts. Only findings use it, so it decides nothing. */
@@ -14,14 +17,23 @@ export type NetworkCondition = {
   readonly hasLaunched: boolean
   /** The slashed pools whose correlation penalty is still to come, with the epoch that shows it. */
   readonly slashedPools: readonly { readonly poolId: number; readonly penaltyEpoch: number }[]
-  /** Set while the last balance proof is too old. Both times are Unix milliseconds. */
-  readonly lateProof: { readonly lastProofAt: number; readonly windDownFrom: number } | undefined
+  /** Set while the last balance proof is too old. */
+  readonly lateProof: LateProof | undefined
+}
+
+type LateProof = {
+  /** Both times are Unix milliseconds. */
+  readonly lastProofAt: number
+  readonly windDownFrom: number
+  /** Set if this operator cannot afford to start a proof. */
+  readonly gasNeeds?: GasNeeds | undefined
 }
 
 type Sources = {
   readonly contracts: Pick<Contracts, 'read' | 'chain' | 'parameters'>
   readonly spec: SlotSchedule
   readonly clock: Pick<Clock, 'now'>
+  readonly getGasFunds: () => Promise<GasFunds>
 }
 
 /** On mainnet, operators send a balance proof every second day at the latest. */
@@ -33,26 +45,62 @@ const REREAD_POOLS_MS = 10 * 60_000
 export function createConditionReader(sources: Sources): () => Promise<NetworkCondition> {
   const { contracts } = sources
   const readSlashedPools = createSlashedPoolsReader(sources)
+  const readGasNeeds = createGasNeedsReader(sources)
 
   return async () => {
     const isWoundDown = await contracts.read({ contract: 'stakingPool', method: 'isWoundDown', args: [] })
+    const slashedPools = await readSlashedPools()
+    const late = isWoundDown ? undefined : await readLateProof(sources)
     return {
       isWoundDown,
       isSlashingPaused: await contracts.read({ contract: 'stakingPool', method: 'isSlashingPaused', args: [] }),
       hasLaunched: (await contracts.read({ contract: 'pools', method: 'firstDepositAt', args: [] })) > 0n,
-      slashedPools: await readSlashedPools(),
-      lateProof: isWoundDown ? undefined : await readLateProof(sources),
+      slashedPools,
+      lateProof: late && { ...late, gasNeeds: await readGasNeeds(late, slashedPools.length > 0) },
     }
   }
 }
 
-async function readLateProof({ contracts, clock }: Sources): Promise<NetworkCondition['lateProof']> {
+async function readLateProof({ contracts, clock }: Sources): Promise<LateProof | undefined> {
   const lastProofAt = Number(await contracts.read({ contract: 'stakingPool', method: 'lastProofAt', args: [] })) * 1_000
   const maxAgeMs = Math.min(LATE_PROOF_SECONDS, getPeriodSeconds({ contracts }, 'staleAfter')) * 1_000
   if (clock.now() - lastProofAt <= maxAgeMs) return undefined
 
   const windDownFrom = await contracts.read({ contract: 'windDown', method: 'declarableFrom', args: [] })
   return { lastProofAt, windDownFrom: Number(windDownFrom) * 1_000 }
+}
+
+/**
+ * Returns a function that reads what this operator lacks to start the late proof in its own turn. Predicting the
+ * slashing pause takes a beacon state, so it counts `proveSlashings` whenever a slashed pool awaits its penalty.
+ */
+function createGasNeedsReader({ contracts, spec: { slotsPerEpoch }, clock, getGasFunds }: Sources) {
+  let known = { pools: 0, readAt: Number.NEGATIVE_INFINITY }
+
+  return async ({ lastProofAt }: LateProof, needsSlashings: boolean): Promise<GasNeeds | undefined> => {
+    if (clock.now() - known.readAt >= REREAD_POOLS_MS)
+      known = { pools: (await readAllPools(contracts)).filter(isLivePool).length, readAt: clock.now() }
+
+    const urgency = getProofUrgency({ contracts }, { age: (clock.now() - lastProofAt) / 1_000, changesPause: false })
+    const plan = {
+      pools: known.pools,
+      unprovenPools: known.pools,
+      stateSlot: undefined,
+      // The last turn of an epoch has the least time, so what suffices there suffices in any turn.
+      headSlot: slotsPerEpoch - 1,
+      slotsPerEpoch,
+      urgency: urgency.proof,
+      needsSlashings,
+      changesPause: false,
+      isWindDownNear: false,
+    }
+    return findGasNeeds(plan, await getGasFunds(), urgency.snapshot)
+  }
+}
+
+async function readAllPools(contracts: Sources['contracts']) {
+  const lastId = await contracts.read({ contract: 'pools', method: 'lastPoolId', args: [] })
+  return readPackedPools(contracts, toBoundedCount(lastId, MAX_IDS))
 }
 
 /** An operator follows only its own pools, so it reads all the others only when a slashing has been reported. */
@@ -65,8 +113,7 @@ function createSlashedPoolsReader({ contracts, spec, clock }: Sources) {
     const mayBeIncomplete = listPending().length > 0 && clock.now() - known.readAt >= REREAD_POOLS_MS
     if (serial === known.serial && !mayBeIncomplete) return listPending()
 
-    const lastId = await contracts.read({ contract: 'pools', method: 'lastPoolId', args: [] })
-    const all = await readPackedPools(contracts, toBoundedCount(lastId, MAX_IDS))
+    const all = await readAllPools(contracts)
     const pools = all.flatMap(({ id, penaltyEpoch }) => (penaltyEpoch > 0 ? { poolId: id, penaltyEpoch } : []))
     known = { serial, readAt: clock.now(), pools }
     return listPending()

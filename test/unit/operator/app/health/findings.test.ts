@@ -353,6 +353,14 @@ describe('bad news', () => {
     assert.deepEqual(findCodes(withCheckIn(undefined)), ['CHECK_IN_OLD'])
   })
 
+  it('names the ETH and the limit that this operator needs for a late proof', () => {
+    const gasNeeds = { balance: 4n * 10n ** 17n, maxGasPrice: 57n * 10n ** 9n }
+
+    const [finding] = find(withCondition({ lateProof: { ...lateProof, gasNeeds } }))
+
+    assert.match(String(finding?.advice), /at least 0\.4 ETH.*--max-gas-price to at least 57 gwei.*prove-balances/)
+  })
+
   it('includes a late proof from the moment that an operator starts', () => {
     assert.deepEqual(findCodes({ ...withCondition({ lateProof }), runningMs: 0 }), ['BALANCE_PROOF_LATE'])
   })
