@@ -5,7 +5,6 @@ import type { ErrorName } from '#client/reverts.ts'
 import type { ContractName, MethodArgs, MethodName, MethodResult } from '#client/typed-calls.ts'
 import type { Address, Hex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
-import type { Fees } from '#ethereum/transactions/fees.ts'
 
 /**
  * Reads producers and pools on demand. Results are in the order of the given ids.
@@ -121,7 +120,7 @@ export type GasFunds = {
   readonly spent: bigint
   readonly baseFeePerGas: bigint
   /** The fees that the sender offers, unless the limits cap them. */
-  readonly fees: Fees
+  readonly fees: { readonly maxFeePerGas: bigint; readonly maxPriorityFeePerGas: bigint }
 }
 
 /** What an operator has paid for gas, and which calls it holds back. Amounts are wei, as decimal strings. */

@@ -2,10 +2,10 @@ import { formatEth, formatGwei } from '#common/amounts.ts'
 import { type Call, type Contracts, DEADLINE_URGENCY, type GasFunds, MAX_URGENCY } from '#contracts/ports.ts'
 import { getSlotAt } from '#ethereum/spec/slots.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
-import { isWorthPaying, type ProofPlan } from '../state/proof-funding.ts'
 import type { Snapshot } from '../state/snapshots.ts'
 import { canAfford, type TaskContext } from '../task.ts'
 import { readAllLivePools } from './pools.ts'
+import { isWorthPaying, type ProofPlan } from './proof-funding.ts'
 
 /** The newest provable state is that of the head's grandparent (`getProvableSlot`). */
 const SLOTS_BEHIND_HEAD = 2
@@ -24,7 +24,10 @@ export type GasJudge = (call: Call) => Promise<'pay' | 'wait' | 'restart'>
  * grow with the age of the last proof, because without proofs the network can be ended for good after `windDownAfter`.
  * The calls after the snapshot get at least `DEADLINE_URGENCY`, because its beacon state does not last.
  */
-export function getProofUrgency(context: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> }, { age, changesPause }: Pick<ProofStakes, 'age' | 'changesPause'>) {
+export function getProofUrgency(
+  context: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> },
+  { age, changesPause }: Pick<ProofStakes, 'age' | 'changesPause'>,
+) {
   const byAge = MAX_URGENCY * Math.min(1, age / getPeriodSeconds(context, 'windDownAfter')) ** 2
   const snapshot = Math.max(changesPause ? DEADLINE_URGENCY : 1, byAge)
   return { snapshot, proof: Math.max(snapshot, DEADLINE_URGENCY) }

@@ -339,7 +339,12 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   })
 
   const readLaunch = createLaunchReader(payer.contracts, () => clock.now())
-  const readCondition = createConditionReader({ contracts: payer.contracts, getGasFunds: payer.getGasFunds, spec, clock })
+  const readCondition = createConditionReader({
+    contracts: payer.contracts,
+    getGasFunds: payer.getGasFunds,
+    spec,
+    clock,
+  })
   reporter.add({
     condition: pollEachMinute({ what: 'the network’s condition', read: readCondition, log }, signal),
     networkWaitsFor: pollEachMinute({ what: 'what the network waits for', read: readLaunch, log }, signal),

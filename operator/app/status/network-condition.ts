@@ -4,10 +4,10 @@ import type { Clock } from '#common/clock.ts'
 import { readPackedPools } from '#contracts/packed-pools.ts'
 import type { Contracts, GasFunds } from '#contracts/ports.ts'
 import { getEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
-import { findGasNeeds, type GasNeeds } from '#upkeep/state/gas-needs.ts'
-import { getProofUrgency } from '#upkeep/tasks/proof-gas.ts'
-import { isLivePool } from '#upkeep/tasks/pools.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
+import { findGasNeeds, type GasNeeds } from '#upkeep/tasks/gas-needs.ts'
+import { isLivePool } from '#upkeep/tasks/pools.ts'
+import { getProofUrgency } from '#upkeep/tasks/proof-gas.ts'
 
 /** How the whole network is doing, according to its contracts. Only findings use it, so it decides nothing. */
 export type NetworkCondition = {

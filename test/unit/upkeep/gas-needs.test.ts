@@ -3,8 +3,8 @@ import { describe, it } from 'node:test'
 import { parseEther } from 'ethers'
 import { DEADLINE_URGENCY } from '#contracts/ports.ts'
 import { createGasFunds } from '#test/support/gas-funds.ts'
-import { findGasNeeds } from '#upkeep/state/gas-needs.ts'
-import { isWorthPaying, type ProofPlan } from '#upkeep/state/proof-funding.ts'
+import { findGasNeeds } from '#upkeep/tasks/gas-needs.ts'
+import { isWorthPaying, type ProofPlan } from '#upkeep/tasks/proof-funding.ts'
 
 const GWEI = 10n ** 9n
 /** That of a proof that is three days late. */

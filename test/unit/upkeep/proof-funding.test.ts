@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { parseEther } from 'ethers'
 import { DEADLINE_URGENCY } from '#contracts/ports.ts'
 import { createGasFunds } from '#test/support/gas-funds.ts'
-import { isWorthPaying, LONG_SHOT_EPOCHS, PAUSE_LONG_SHOT_EPOCHS, type ProofPlan } from '#upkeep/state/proof-funding.ts'
+import { isWorthPaying, LONG_SHOT_EPOCHS, PAUSE_LONG_SHOT_EPOCHS, type ProofPlan } from '#upkeep/tasks/proof-funding.ts'
 
 const SLOTS_PER_EPOCH = 32
 const LONG_SHOT_SLOT = 100 * LONG_SHOT_EPOCHS * SLOTS_PER_EPOCH

@@ -10,7 +10,7 @@ import {
   MIN_BATCH_GAS,
 } from '#contracts/transactions/funds.ts'
 import { max, min } from '#ethereum/transactions/fees.ts'
-import { getStateTurnBlocks } from './turns.ts'
+import { getStateTurnBlocks } from '../state/turns.ts'
 
 /** The gas that each further call adds to a proof: it proves the state's root again. */
 const CALL_OVERHEAD_GAS = 100_000n
