@@ -9,7 +9,6 @@ import {
   getBatchGas,
   MIN_BATCH_GAS,
 } from '#contracts/transactions/funds.ts'
-import { max, min } from '#ethereum/transactions/fees.ts'
 import { getStateTurnBlocks } from '../state/turns.ts'
 
 /** The gas that each further call adds to a proof: it proves the state's root again. */
@@ -28,6 +27,9 @@ export const LONG_SHOT_EPOCHS = 64
 export const PAUSE_LONG_SHOT_EPOCHS = 8
 /** When much is at stake, a long shot also hopes that the beacon nodes keep the state for this many more turns. */
 const HOPED_FOR_TURNS = 12
+
+const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
+const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 
 /** What remains to be done for a balance proof, and what depends on it. */
 export type ProofPlan = {
