@@ -26,6 +26,8 @@ export type OperatorStatus = {
       readonly type: string
       readonly poolId: number
       readonly slot: number
+      readonly reason?: string
+      /** Missing if the member did its part, and the chain did not include the duty. */
       readonly detail?: string
     }[]
   }

@@ -91,7 +91,7 @@ export async function readOutcome(
     balanceProofs: accounting.balanceProofs,
     balanceProofsWithQueue: accounting.balanceProofsWithQueue,
     profit: accounting.profit.toString(),
-    growthPpm: accounting.growth,
+    growthPercent: accounting.growth,
     deposited: context.deposited.toString(),
     claimed: (context.claimed ?? 0n).toString(),
     withdrawals: { partial: context.partialWithdrawals ?? 0, exits: context.exitedPools ?? 0 },
@@ -134,14 +134,15 @@ type Checked = {
   readonly requiresRoundChange: boolean
   readonly roundChangesWhileKilled: number
   readonly rotations: readonly number[]
-  readonly growthPpm: number
+  readonly growthPercent: number
   readonly termsPaid: number
   readonly balanceProofsWithQueue: number
   readonly missed: readonly ExplainedMiss[]
 }
 
 function assertOutcome(outcome: Checked, dutyViolations: readonly string[]): void {
-  const { requiresRoundChange, roundChangesWhileKilled, growthPpm, termsPaid, balanceProofsWithQueue, missed } = outcome
+  const { requiresRoundChange, roundChangesWhileKilled, growthPercent, termsPaid, balanceProofsWithQueue, missed } =
+    outcome
   // Only the full story has a rotation, and a balance proof that is timed for the entry queue.
   const isShort = outcome.rotations.length === 0
   const rules: readonly (readonly [holds: boolean, rule: string])[] = [
@@ -149,7 +150,7 @@ function assertOutcome(outcome: Checked, dutyViolations: readonly string[]): voi
       !requiresRoundChange || roundChangesWhileKilled >= 1,
       'at least 1 duty decided by round change while a member was dead, got none',
     ],
-    [growthPpm > 0, `bETH to grow, got ${growthPpm} ppm`],
+    [growthPercent > 0, `bETH to grow, got ${growthPercent}%`],
     [isShort || termsPaid >= 1, 'at least 1 term that paid its members, got none'],
     [isShort || balanceProofsWithQueue >= 1, 'at least 1 balance proof with a pool in the entry queue, got none'],
   ]

@@ -35,7 +35,7 @@ export function formatOutcomeTable(outcome: Outcome): string {
   const formatTally = ({ included, due }: Tally): string => `${included} of ${due}`
   const rows: (readonly [string, string])[] = [
     ['stakers', `${formatEth(outcome.deposited)} staked, ${withdrawn}`],
-    ['rewards', `bETH grew by ${outcome.growthPpm.toFixed(2)} ppm, in ${outcome.balanceProofs} balance proofs`],
+    ['rewards', `bETH grew by ${outcome.growthPercent.toFixed(4)}%, in ${outcome.balanceProofs} balance proofs`],
     [
       'duties',
       `${formatTally(attestations)} attestations, ${formatTally(proposals)} blocks, ${formatTally(syncMessages)} sync messages`,

@@ -13,7 +13,7 @@ type WatchOptions = {
 export type Tally = { due: number; included: number }
 /** A duty that no block includes. */
 export type MissedDuty = {
-  readonly type: 'attestation' | 'proposal'
+  readonly type: 'attestation' | 'proposal' | 'sync-message'
   readonly slot: number
   readonly validator: number
 }
@@ -217,6 +217,7 @@ export class DutyWatch {
       for (const index of members) {
         if (!isWatched(index, Math.floor((slot - 1) / this.#slotsPerEpoch)) || isLeftOut(slot - 1, signed.has(index)))
           continue
+        if (!signed.has(index)) missed.push({ type: 'sync-message', slot: slot - 1, validator: index })
         syncMessages.due += 1
         syncMessages.included += signed.has(index) ? 1 : 0
       }

@@ -24,7 +24,12 @@ export function explainMissed(
     const matching = records.filter(
       (record) => record.type === type && record.slot === slot && record.poolId === poolId,
     )
-    return { type, slot, poolId, reasons: [...new Set(matching.flatMap(({ detail }) => detail ?? []))] }
+    return {
+      type,
+      slot,
+      poolId,
+      reasons: [...new Set(matching.flatMap(({ detail, reason }) => detail ?? reason ?? []))],
+    }
   })
 }
 

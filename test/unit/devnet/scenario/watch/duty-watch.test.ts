@@ -98,6 +98,24 @@ it('DutyWatch counts a sync message as due only if the next slot has a block', a
   assert.deepEqual(watch.counts(HEAD, (slot) => slot === 5).syncMessages, { due: 5, included: 5 })
 })
 
+it('DutyWatch lists a sync message that block 6 lacks as missed in slot 5', async () => {
+  const beacon: Partial<BeaconApi> = {
+    committees: async () => [],
+    proposers: async () => [],
+    syncCommittee: async () => [PROPOSER],
+    block: async (id) => {
+      const slot = Number(id)
+      return { slot, proposerIndex: 0, ...PAYLOADS, attestations: [], syncBits: slot === 6 ? '0x00' : '0x01' }
+    },
+  }
+  const watch = new DutyWatch(beacon as BeaconApi, { slotsPerEpoch: SLOTS_PER_EPOCH })
+  watch.watch(PROPOSER, 1)
+
+  await watch.catchUp(HEAD)
+
+  assert.deepEqual(watch.counts(HEAD).missed, [{ type: 'sync-message', slot: 5, validator: PROPOSER }])
+})
+
 it('DutyWatch reads no block before firstSlot', async () => {
   const read: string[] = []
   const beacon: Partial<BeaconApi> = {

@@ -23,6 +23,15 @@ it('explainMissed adds the members’ distinct reasons to a missed duty', () => 
   assert.equal(formatMissed(missed), 'proposal of pool 3 in slot 7 (known too late; no decision in time)')
 })
 
+it('explainMissed gives the reason code of a sync message that was sent but not included', () => {
+  const lastMissed = [{ type: 'sync-message', poolId: 3, slot: 7, reason: 'NOT_INCLUDED' }]
+  const status = partialMock<OperatorStatus>({ duties: { lastMissed } })
+
+  const missed = explainMissed([{ type: 'sync-message', slot: 7, validator: 18 }], POOLS, [status])
+
+  assert.equal(formatMissed(missed), 'sync-message of pool 3 in slot 7 (NOT_INCLUDED)')
+})
+
 it('formatMissed lists four duties, and counts the rest', () => {
   const missed = explainMissed(
     Array.from({ length: 6 }, (_, slot) => ({ type: 'attestation' as const, slot, validator: 18 })),
