@@ -9,6 +9,7 @@ import { registerOperator } from '../operators.ts'
 import { formatAddressLines, formatNetworkExportLine } from '../report/addresses.ts'
 import { mapWithProgress, until } from '../wait.ts'
 import { BalanceProofWatch } from '../watch/balance-proof-watch.ts'
+import { createRotationPrinter } from '../watch/rotations.ts'
 
 /** Deploys the contracts, serves the web page, and registers all producers with their bonds. */
 export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
@@ -53,6 +54,7 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
       slotSeconds,
     })
     context.heads.onHead((head) => balanceProofs.catchUp(head))
+    context.heads.onHead(createRotationPrinter(provider, contracts, (line) => screen.note(line)))
     await mapWithProgress({
       items: context.operators,
       concurrency: context.operators.length,
