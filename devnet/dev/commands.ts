@@ -1,32 +1,44 @@
 import { formatEther, parseEther } from 'ethers'
 import { formatEth } from '#common/amounts.ts'
 import type { TestNetwork } from '#sdk/testing.ts'
-import { APR_PERCENT, type DevNetwork, readOverview, SECONDS_PER_DAY, skipTime } from './network.ts'
+import { formatRotation } from '../rotations.ts'
+import { APR_PERCENT, type DevNetwork, readOverview, SECONDS_PER_DAY, skipTime, TERM_DAYS } from './network.ts'
+import { slashPool } from './slashing.ts'
 
 export const COMMAND_HELP: readonly string[] = [
   'gain <eth>    validators gain this much; it reaches the price as time passes',
   'lose <eth>    validators lose this much; the reserve and the bonds absorb it first',
+  'slash <pool>  this pool is slashed, and each of its members pays a penalty from its bond',
   'rebond        producers top up their bonds, so that deposits are accepted again after a loss',
-  `skip <days>   time passes, and validators earn ${APR_PERCENT}% APR`,
+  `skip <days>   time passes, and validators earn ${APR_PERCENT}% APR; keys rotate every ${TERM_DAYS} days`,
 ]
 
-const COMMAND = /^(?:rebond|(gain|lose|skip)\s+(\d{1,4}(?:\.\d{1,9})?))$/
+const COMMAND = /^(?:rebond|(gain|lose|slash|skip)\s+(\d{1,4}(?:\.\d{1,9})?))$/
 
 /**
- * Runs a command that the user has typed, and returns the text to print: the network's new state, or the list of
- * commands if `line` is none of them.
- * @throws TestingError BAD_ARGUMENT if a loss exceeds the validators' balances.
+ * Runs a command that the user has typed, and returns the text to print: what has happened and the network's new
+ * state, or the list of commands if `line` is none of them.
+ * @throws TestingError BAD_ARGUMENT if a loss exceeds the validators' balances, or the pool to slash is not active.
  */
 export async function runCommand(network: DevNetwork, line: string): Promise<string> {
   const match = COMMAND.exec(line.trim())
   if (match === null) return ['expected one of:', ...COMMAND_HELP, 'numbers are below 10,000'].join('\n  ')
 
   const [, name, amount] = match
+  let events: readonly string[] = []
   if (amount === undefined) await network.restoreBonds()
   else if (name === 'gain') await network.gain(parseEther(amount))
   else if (name === 'lose') await network.lose(parseEther(amount))
-  else await skipTime(network, Math.round(Number(amount) * SECONDS_PER_DAY))
-  return describeState(network)
+  else if (name === 'slash') events = [await slash(network, Number(amount))]
+  else events = (await skipTime(network, Math.round(Number(amount) * SECONDS_PER_DAY))).map(formatRotation)
+  return [...events, await describeState(network)].join('\n')
+}
+
+async function slash({ fork }: DevNetwork, poolId: number): Promise<string> {
+  await slashPool(fork, poolId)
+
+  const penalty = formatEth(fork.parameters.poolPenalty)
+  return `pool ${poolId} is slashed, and each member pays ${penalty}; Ethereum’s own penalties are not simulated`
 }
 
 async function describeState(network: TestNetwork): Promise<string> {

@@ -52,7 +52,7 @@ console.log(`
   its key       ${TEST_KEY}
 
 The contracts are real, and the validators are simulated: no beacon chain and no operator runs here (npm start has both).
-Balances are proven and withdrawal requests are paid automatically.
+Balances are proven and withdrawal requests are paid automatically. This network opens no new pools, however much you stake.
 
 In another terminal:
   ${formatExportLine({ rpcUrl, registry, keyFile: writeTestKeyFile() })}

@@ -11,6 +11,7 @@ import { type Fork, openFork } from '#sdk/testing/fork.ts'
 import { TestNode } from '#sdk/testing/node.ts'
 import { deployTestNetwork, type TestNetwork } from '#sdk/testing.ts'
 import { LOCALHOST } from '../ports.ts'
+import { formatRotation, type Rotation } from '../rotations.ts'
 import { giveEarnedCdt, runProducers } from './producers.ts'
 
 export const SECONDS_PER_DAY = 86_400
@@ -20,7 +21,8 @@ const SECONDS_PER_EPOCH = 384
 /** The days after the first term. They are more than a week, so that the web page can show the APR of the last 7 days. */
 const RECENT_DAYS = 8
 const TERM_SECONDS = Number(readParameters('mainnet').term) * SECONDS_PER_EPOCH
-export const HISTORY_DAYS = Math.round(TERM_SECONDS / SECONDS_PER_DAY) + RECENT_DAYS
+export const TERM_DAYS = Math.round(TERM_SECONDS / SECONDS_PER_DAY)
+export const HISTORY_DAYS = TERM_DAYS + RECENT_DAYS
 
 const POOLS = 4
 
@@ -119,10 +121,11 @@ async function earnDaily(network: TestNetwork, seconds: number): Promise<void> {
 /**
  * Advances the chain's time. Meanwhile the validators earn `APR_PERCENT`, and their balances are proven. In the end the
  * producers check in, and terms that are over are paid.
+ * @returns the rotations that ended those terms
  */
-export async function skipTime(network: DevNetwork, seconds: number): Promise<void> {
+export async function skipTime(network: DevNetwork, seconds: number): Promise<readonly Rotation[]> {
   await earnDaily(network, seconds)
-  await runProducers(network.fork)
+  return runProducers(network.fork)
 }
 
 /**
@@ -142,8 +145,8 @@ export async function runUpkeep(network: DevNetwork): Promise<string | undefined
 
   if (time - lastProofAt >= SECONDS_PER_DAY) {
     await network.passTime(1)
-    await runProducers(network.fork)
-    return 'proved the balances of all pools'
+    const rotations = await runProducers(network.fork)
+    return ['proved the balances of all pools', ...rotations.map(formatRotation)].join('\n')
   }
 
   await new JsonRpc(network.rpcUrl).request('evm_mine', [])

@@ -6,6 +6,7 @@ import { buildBalanceLeaves } from '#sdk/testing/beacon-state.ts'
 import type { Fork } from '#sdk/testing/fork.ts'
 import { checkIn, drawCluster, hashTypedData, signAsOperator, signCeremonyResult } from '#sdk/testing/launch.ts'
 import { HELPER_ACCOUNT } from '#sdk/testing/node.ts'
+import type { Rotation } from '../rotations.ts'
 
 const PARTICIPATION_TYPE = 'Participation(uint32 poolId,uint32 termStart,uint16[] participation)'
 
@@ -35,22 +36,28 @@ async function endTerm(fork: Fork, { id, index }: { readonly id: number; readonl
   await node.send(ceremonies.endTerm.populateTransaction(id, result, participation, balance))
 }
 
-/** Checks all simulated producers in, and gives a new cluster to each pool whose term is over. */
-export async function runProducers(fork: Fork): Promise<void> {
+/** Checks all simulated producers in, and gives a new cluster to each active pool whose term is over. */
+export async function runProducers(fork: Fork): Promise<readonly Rotation[]> {
   await checkIn(fork)
 
   const { node, parameters, clock } = fork
   const clusters = connectClusters(fork)
   const [pools, epoch] = await Promise.all([readPools(fork), clock.epoch()])
-  const active = pools.filter(hasValidator)
+  const validatorCount = BigInt(pools.filter(hasValidator).length)
+  const rotations: Rotation[] = []
 
-  for (const pool of active) {
+  for (const pool of pools.filter(({ stage }) => stage === 'indexed')) {
     const { termStart } = await clusters.getTerm(pool.id)
     if (epoch < termStart + parameters.term) continue
     await node.send(clusters.requestDraw.populateTransaction(pool.id))
     await drawCluster(fork)
-    await endTerm(fork, pool, (await readValidatorBalance(fork)) / GWEI / BigInt(active.length))
+    await endTerm(fork, pool, (await readValidatorBalance(fork)) / GWEI / validatorCount)
+
+    const [members, publicKey] = await Promise.all([clusters.getMembers(pool.id), fork.pools.publicKey(pool.id)])
+    rotations.push({ poolId: pool.id, members, publicKey })
   }
+
+  return rotations
 }
 
 /** Claims a simulated producer's pay, and gives its CDT to an account. */

@@ -92,37 +92,45 @@ export async function depositPool(
 
 /** Reports an active validator for each pool in the entry queue. */
 export async function reportPools(fork: Fork): Promise<void> {
-  const { node, pools, stakingPool, clock } = fork
   const allPools = await readPools(fork)
   // The mock state has no other validators, so an index only has to differ from those of the other pools.
   let nextIndex = allPools.reduce((next, { index }) => Math.max(next, index + 1), FIRST_VALIDATOR_INDEX)
   for (const { id, stage, sent } of allPools) {
     if (stage !== 'deposited') continue
-    const index = BigInt(nextIndex++)
-    const epoch = await clock.epoch()
-    const validator = {
-      pubkeyRoot: hashPublicKey(await pools.publicKey(id)),
-      withdrawalCredentials: await stakingPool.withdrawalCredentials(),
-      effectiveBalance: sent / GWEI,
-      slashed: false,
-      activationEligibilityEpoch: epoch,
-      activationEpoch: epoch,
-      exitEpoch: FAR_FUTURE_EPOCH,
-      withdrawableEpoch: FAR_FUTURE_EPOCH,
-    }
-    const root = merkleize(
-      Object.values(validator).map((field) => (typeof field === 'string' ? field : toChunk(BigInt(field)))),
-    )
-    const mockState = await fork.publishState(
-      new Map([...buildBalanceLeaves(new Map([[index, sent / GWEI]])), [getValidatorGindex(index), root]]),
-    )
-    const record = { index, validator, branch: mockState.getBranch(getValidatorGindex(index)) }
-    const proof = {
-      timestamp: mockState.timestamp,
-      state: mockState.state,
-      record,
-      balance: mockState.proveValidatorBalances([index]),
-    }
-    await node.send(pools.report.populateTransaction(id, proof))
+    await reportValidator(fork, id, { index: BigInt(nextIndex++), gwei: sent / GWEI, isSlashed: false })
   }
+}
+
+/** Proves to the contracts that a pool's validator has this index and balance, and is active or has just been slashed. */
+export async function reportValidator(
+  fork: Fork,
+  poolId: number,
+  { index, gwei, isSlashed }: { readonly index: bigint; readonly gwei: bigint; readonly isSlashed: boolean },
+): Promise<void> {
+  const { node, chain, pools, stakingPool, clock } = fork
+  const epoch = await clock.epoch()
+  const validator = {
+    pubkeyRoot: hashPublicKey(await pools.publicKey(poolId)),
+    withdrawalCredentials: await stakingPool.withdrawalCredentials(),
+    effectiveBalance: gwei,
+    slashed: isSlashed,
+    activationEligibilityEpoch: epoch,
+    activationEpoch: epoch,
+    exitEpoch: isSlashed ? epoch : FAR_FUTURE_EPOCH,
+    withdrawableEpoch: isSlashed ? epoch + chain.epochsPerSlashingsVector : FAR_FUTURE_EPOCH,
+  }
+  const root = merkleize(
+    Object.values(validator).map((field) => (typeof field === 'string' ? field : toChunk(BigInt(field)))),
+  )
+  const mockState = await fork.publishState(
+    new Map([...buildBalanceLeaves(new Map([[index, gwei]])), [getValidatorGindex(index), root]]),
+  )
+  const record = { index, validator, branch: mockState.getBranch(getValidatorGindex(index)) }
+  const proof = {
+    timestamp: mockState.timestamp,
+    state: mockState.state,
+    record,
+    balance: mockState.proveValidatorBalances([index]),
+  }
+  await node.send(pools.report.populateTransaction(poolId, proof))
 }

@@ -10,6 +10,7 @@ import { getPools, getProducers, listAllIds } from '#client/pool-lifecycle.ts'
 import { getPoolTerms } from '#client/producers.ts'
 import { getOverview } from '#client/queries.ts'
 import { TEST_KEY } from '#common/local-chain.ts'
+import { formatRotation } from '#devnet/rotations.ts'
 import { createCleanEnv } from '#devnet/scenario/processes.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { NodeProvider } from '#rpc/provider.ts'
@@ -109,6 +110,41 @@ describe('npm run dev', () => {
     await runCli('withdraw', '0.5', '--yes')
     await readUntil(/^paid the withdrawal requests/)
     assert.ok(BigInt((await runCli('claim', '--yes')).amount) > parseEther('0.499'))
+  })
+
+  async function readPools() {
+    const { view } = await readChain()
+    return getPools(view, listAllIds(await view.read('pools', 'lastPoolId')))
+  }
+
+  it('takes 0.1 ETH from each member of pool 2 after "slash 2", and nothing from other producers or stakers', async () => {
+    const priceBefore = await readPriceAfter('gain 0')
+    const members = (await readPools())[1]?.members ?? []
+
+    const priceAfter = await readPriceAfter('slash 2')
+
+    const { view } = await readChain()
+    for (const id of listAllIds(await view.read('producers', 'lastProducerId'))) {
+      const { penalties } = await view.read('producers', 'producer', id)
+      assert.equal(penalties, members.some((member) => member === id) ? parseEther('0.1') : 0n, `producer ${id}`)
+    }
+    assert.ok(priceAfter >= priceBefore, `the price fell from ${priceBefore} to ${priceAfter}`)
+  })
+
+  it('prints the new members and the unchanged key of each pool that "skip 56" rotates', async () => {
+    const before = await readPools()
+
+    dev.stdin.write('skip 56\n')
+
+    const printed = []
+    for (let line = ''; !line.includes('wBondETH'); line = await readUntil(/(.*)/))
+      if (line.includes('rotates')) printed.push(line)
+
+    const expected = (await readPools()).flatMap(({ id, stage, members }, at) =>
+      stage === 'indexed' ? formatRotation({ poolId: id, members, publicKey: before[at]?.publicKey ?? '' }) : [],
+    )
+    assert.ok(expected.length >= 3, `only ${expected.length} pools are active`)
+    assert.deepEqual(printed, expected)
   })
 
   it('raises the price after "skip", and lowers it after a "lose" that exceeds the bonds', async () => {
