@@ -16,19 +16,22 @@ export type RunningChain = ChainReady & {
   readonly stop: () => Promise<void>
 }
 
+export type StartOptions = Partial<ChainOptions> & {
+  /** Receives the chain's log from when it is ready, with a line for every slot. It may be inside `dataDir`. */
+  readonly logFile?: string
+  /** The factor of the correlation penalty. It is 3 on Ethereum, and 0 turns the penalty off. */
+  readonly slashingMultiplier?: number
+}
+
 const STOP_GRACE_MS = 5_000
 
 /**
  * Starts a local chain as a child process, which exits when this process does. Resolves when it is ready. With
  * `verbose` its log goes to this process's stderr.
- * @param options.logFile receives the chain's log from when it is ready, with a line for every slot. It may be inside
- * `dataDir`.
  * @throws Error with its last output if it exits before it is ready.
  */
-export async function startChain(
-  options: Partial<ChainOptions> & { readonly logFile?: string } = {},
-): Promise<RunningChain> {
-  const { verbose = false, logFile, ...values } = options
+export async function startChain(options: StartOptions = {}): Promise<RunningChain> {
+  const { verbose = false, logFile, slashingMultiplier, ...values } = options
   const flags = Object.entries(values).flatMap(([name, value]) => {
     if (value === undefined || value === false) return []
 
@@ -36,8 +39,11 @@ export async function startChain(
     return value === true ? [flag] : [flag, String(value)]
   })
   const main = fileURLToPath(new URL('./main.ts', import.meta.url))
+  // The preset is fixed before the flags are parsed, so its values go through the environment.
+  const preset = slashingMultiplier === undefined ? {} : { CHAIN_SLASHING_MULTIPLIER: String(slashingMultiplier) }
   const child = spawn(process.execPath, [main, ...flags, ...(verbose || logFile !== undefined ? ['--verbose'] : [])], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    env: { ...process.env, ...preset },
   })
   const ended = once(child, 'exit').then(([code]) => code as number | null)
   const { stdout, stderr } = child

@@ -11,6 +11,7 @@ import { outageStage } from './stages/outage.ts'
 import { queueProofStage } from './stages/queue-proof.ts'
 import { rescueStage } from './stages/rescue.ts'
 import { rewardStage } from './stages/reward.ts'
+import { coverStage, slashingStage } from './stages/slashing.ts'
 import { termStage } from './stages/term.ts'
 import { claimStage, exitStage, requestStage } from './stages/withdrawals.ts'
 import { Story } from './story.ts'
@@ -42,13 +43,15 @@ export function createShortStory(chainStage: Stage<Setup, Ethereum>): CompleteSt
 }
 
 /**
- * The story of `npm start -- --full`. It adds a producer that leaves, a rotation, a validator's exit and a rescue.
+ * The story of `npm start -- --full`. It adds a producer that leaves, a rotation, a validator's exit, a slashing and a
+ * rescue.
  * @param options.canWithdraw false on a chain whose young validators cannot withdraw
+ * @param options.canSlash false on an external chain, whose correlation penalty we cannot turn off
  * @param options.staysUp leaves out the rescue, which stops all operators
  */
 export function createFullStory(
   chainStage: Stage<Setup, Ethereum>,
-  options: { readonly canWithdraw: boolean; readonly staysUp: boolean },
+  options: { readonly canWithdraw: boolean; readonly canSlash: boolean; readonly staysUp: boolean },
 ): CompleteStory {
   const accountingStage = createAccountingStage({ isStrict: true })
   const rotated = createOpening(chainStage)
@@ -67,5 +70,11 @@ export function createFullStory(
     .add(exitStage, { epochs: 6 })
     .add(bondStage, { epochs: 1 })
     .add(accountingStage, { epochs: 0 })
-  return options.staysUp ? checked : checked.add(rescueStage, { epochs: 6 })
+  if (!options.canSlash) return options.staysUp ? checked : checked.add(rescueStage, { epochs: 6 })
+
+  const slashed = checked.add(slashingStage, { epochs: 2 })
+  if (options.staysUp) return slashed.add(coverStage, { epochs: 4 })
+  // The operators stop before the slashed pool's ETH returns. Otherwise they would set it aside for a new pool, and the
+  // rescue would have to wait for that pool's deadline.
+  return slashed.add(rescueStage, { epochs: 9 }).add(coverStage, { epochs: 0 })
 }
