@@ -1,5 +1,5 @@
-// The page's record of the user's actions, from the click until the user dismisses the result. Each record is written to
-// `localStorage` before the wallet is asked, so a reload or another tab finds it and follows it on the chain.
+// The page's record of the user's actions, from the click until the user has dealt with the result. Each record is
+// written to `localStorage` before the wallet is asked, so a reload or another tab finds it and follows it on the chain.
 import { signal } from '@preact/signals'
 import { boolean, hex, type Infer, integer, list, oneOf, optional, record, text } from '#common/schema.ts'
 import { ACTION_NAMES } from './actions.ts'
@@ -121,6 +121,27 @@ function readStored(key: string): Transaction | undefined {
   return withStorage((storage) => transactionSchema(JSON.parse(storage.getItem(key) ?? ''), key)) ?? undefined
 }
 
+/**
+ * Dismisses each success that the user has seen, when they go to another screen, reload or leave. A success that arrives
+ * in a hidden tab stays, because the user would otherwise never learn of it.
+ */
+function dismissSeenSuccesses(): void {
+  let seen: readonly Transaction[] = []
+
+  const updateSeen = () => {
+    if (!document.hidden) seen = transactions.value.filter(({ stage }) => stage === 'done')
+  }
+
+  transactions.subscribe(updateSeen)
+  document.addEventListener('visibilitychange', updateSeen)
+
+  for (const event of ['hashchange', 'pagehide']) {
+    addEventListener(event, () => {
+      for (const { id } of seen) dismiss(id)
+    })
+  }
+}
+
 /** Loads the records of a deployment, and keeps them in sync with other tabs. */
 export function loadTransactions(chainId: number, registry: string): void {
   keyPrefix = `open-pools:transaction:${chainId}:${registry.toLowerCase()}:`
@@ -142,4 +163,5 @@ export function loadTransactions(chainId: number, registry: string): void {
     if (stored !== undefined && own !== undefined) persist(own)
     else show(id, stored)
   })
+  dismissSeenSuccesses()
 }

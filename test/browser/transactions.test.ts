@@ -129,6 +129,56 @@ describe('a transaction on the page', {
     })
   }
 
+  const MOVES: Readonly<Record<string, (tab: Tab) => Promise<unknown>>> = {
+    'a change of screens': async (tab) => {
+      await open(tab, 'contracts')
+      await tab.waitForText('Is this deployment genuine?')
+    },
+    'a reload': async (tab) => {
+      await tab.page.reload()
+      await tab.waitForText('You have')
+    },
+  }
+
+  for (const [move, moveOn] of Object.entries(MOVES)) {
+    it(`is cleared by ${move} once the user has seen it succeed`, async (t) => {
+      const scene = await prepare(t, 'stake')
+      const { include } = await sendAndHold(scene, 'stake')
+      await include()
+      await scene.tab.waitForTextFast(/^Done\. /)
+
+      await moveOn(scene.tab)
+
+      assert.equal(await scene.tab.page.locator('.transaction').count(), 0)
+    })
+
+    it(`stays after ${move} if it has failed`, async (t) => {
+      const scene = await prepare(t, 'stake')
+      const { include } = await sendAndHold(scene, 'stake', { answer: never })
+      await chain.wait({ epochs: chain.parameters.staleAfter + 1n })
+      await include()
+      await scene.tab.waitForTextFast('but it failed.')
+
+      await moveOn(scene.tab)
+
+      assert.equal(await scene.tab.page.locator('.transaction[data-stage=failed]').count(), 1)
+    })
+  }
+
+  it('stays after a reload if it has succeeded in a hidden tab', async (t) => {
+    const scene = await prepare(t, 'stake')
+    const { page } = scene.tab
+    const { include } = await sendAndHold(scene, 'stake')
+    await page.evaluate(`void Object.defineProperty(document, 'hidden', { value: true })`)
+    await include()
+    await scene.tab.waitForTextFast(/^Done\. /)
+
+    await page.reload()
+    await scene.tab.waitForText('You have')
+
+    assert.equal(await page.locator('.transaction[data-stage=done]').count(), 1)
+  })
+
   it('fails visibly if it reverts in its block, and the wallet never answers', async (t) => {
     const scene = await prepare(t, 'stake')
     const { include } = await sendAndHold(scene, 'stake', { answer: never })
