@@ -85,6 +85,12 @@ describe('the page of a network with pools', {
     await visit.waitForText(/^ends \w+ \d+/)
   })
 
+  it('shows a pool’s public key on its screen', async () => {
+    await visit.to('pools/1')
+
+    await visit.waitForText(await chain.pools.publicKey(1))
+  })
+
   it('shows the network and a producer, whatever bytes that producer has registered as its address', async () => {
     const owner = await chain.as((await chain.producers.producer(1)).owner)
 

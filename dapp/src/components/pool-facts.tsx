@@ -24,6 +24,13 @@ export function PoolFacts({ pool }: { readonly pool: Pool }) {
             <ValidatorLink index={pool.validatorIndex} />
           </Fact>
         )}
+        {pool.publicKey !== undefined && (
+          <Fact name="Public key">
+            <code class="hash" title={pool.publicKey}>
+              {pool.publicKey}
+            </code>
+          </Fact>
+        )}
         {hasCluster && !isClosed(pool) && <Fact name="Term">{describeTerm(pool)}</Fact>}
         {pool.clusterStage === 'drawing' && <Fact name="Next cluster">is being drawn</Fact>}
         {pool.ceremony !== undefined && (
