@@ -20,7 +20,14 @@ const config: InlineConfig = {
   logLevel: 'warn',
   // Relative URLs let the page work in any directory of any web host.
   base: './',
-  build: { write: false, target: 'es2022', assetsInlineLimit: 0, modulePreload: { polyfill: false } },
+  build: {
+    write: false,
+    target: 'es2022',
+    assetsInlineLimit: 0,
+    modulePreload: { polyfill: false },
+    // The bundled libraries require their notices in every copy, and minifying removes them.
+    license: { fileName: 'licenses.json' },
+  },
 }
 
 /** Builds the page, its guides and the contracts' source into static files. */

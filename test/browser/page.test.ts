@@ -364,12 +364,21 @@ describe('the page', {
   it('weighs less than 175 kB at its first load, and less than 215 kB with all screens', (t) => {
     const html = visit.files.find(({ name }) => name === 'index.html')?.content ?? ''
     const first = visit.files.filter(({ name }) => name === 'index.html' || html.includes(name))
-    const app = visit.files.filter(({ name }) => !name.startsWith('docs/'))
+    const app = visit.files.filter(({ name }) => !name.startsWith('docs/') && name !== 'licenses.json')
     const [initial = 0, all = 0] = [first, app].map((files) =>
       files.reduce((sum, { content }) => sum + gzipSync(content).length, 0),
     )
     t.diagnostic(`${initial} bytes at first, ${all} in all`)
     assert.ok(initial > all / 2 && initial < 175_000 && all < 215_000, `expected less, got ${initial} and ${all} bytes`)
+  })
+
+  it('ships the license text of each library in its bundle', () => {
+    const file = visit.files.find(({ name }) => name === 'licenses.json')
+    const libraries = JSON.parse(file?.content ?? '[]') as readonly { name: string; text?: string }[]
+
+    const names = libraries.map(({ name }) => name)
+    assert.ok(names.includes('ethers') && names.includes('preact'), `it names only [${names}]`)
+    for (const { name, text } of libraries) assert.match(text ?? '', /copyright/i, name)
   })
 
   it('rejects an address that is not a registry', async () => {
