@@ -135,6 +135,7 @@ function Footer() {
         <DocumentLink name="source">Source code</DocumentLink>
       </nav>
       <p>Open Pools is not audited, and has known issues that can lose money. Use test ETH only.</p>
+      <p>Never send our tokens to an exchange. bETH is not Binance’s BETH.</p>
       {network !== undefined && (
         <p>
           On {getChainName(network.chainId)}, registry{' '}
