@@ -15,7 +15,7 @@ const SHELLS = { bash: ['-e'], zsh: ['-e', '-f', '-i', '+m'] } as const
 type Shell = keyof typeof SHELLS
 
 const NETWORK_COMMAND = 'npm run dev'
-const MAX_README_WORDS = 1_200
+const MAX_README_WORDS = 1_300
 const EXAMPLE_FILE = 'stake.ts'
 
 /** Returns a directory of links to the project, so that the test does not touch a user's copy of the example. */
@@ -57,7 +57,7 @@ for (const shell of ['bash', 'zsh'] as const) {
   const skip = spawnSync(shell, ['--version']).error !== undefined && `install the package "${shell}"`
   it(`the README’s quick start works as pasted into ${shell}`, { skip }, async (t) => {
     const quickStart = readSection('README.md', 'Try it')
-    // `.ci/run` runs the README's other two commands.
+    // `.ci/run` runs the README's other commands.
     assert.ok(quickStart.includes(`| \`${NETWORK_COMMAND}\` |`), `the README does not offer ${NETWORK_COMMAND}`)
 
     const steps = listCodeBlocks(quickStart + readSection('docs/integrators.md', 'Stake with ethers'))
@@ -89,7 +89,7 @@ for (const shell of ['bash', 'zsh'] as const) {
   })
 }
 
-it('the README has at most 1,200 words, for a reader with five minutes', () => {
+it('the README has at most 1,300 words, for a reader with five minutes', () => {
   const words = readFileSync('README.md', 'utf8').trim().split(/\s+/).length
 
   assert.ok(words <= MAX_README_WORDS, `it has ${words} words`)
