@@ -28,7 +28,7 @@ export class DialBack {
   #nextRoundAt: number | undefined
   /** When this node last dialed back each peer. */
   readonly #dialed = new Map<string, number>()
-  /** What this node has found at the ports of peers, by the connection that they have dialed. */
+  /** What this node has found at the ports of peers, by their direct connection. */
   readonly #probes = new WeakMap<Connection, { readonly at: number; isOpen: boolean }>()
 
   /**
@@ -86,21 +86,29 @@ export class DialBack {
    */
   hasReached({ direct, node }: Pick<Peer, 'direct' | 'node'>): boolean {
     if (direct === undefined || node.endpoints.length === 0) return false
-    return direct.direction === 'outbound' || this.#probes.get(direct)?.isOpen === true
+    return this.#probes.get(direct)?.isOpen ?? direct.direction === 'outbound'
   }
 
-  /** Probes the port of one wanted peer that this node has neither reached nor probed recently. */
+  /**
+   * Probes the port of the wanted peer that has gone unchecked for longest, if one is due. Ports that were open are
+   * probed again, because a connection can outlive the port forwarding through which it was made.
+   */
   async probeNext(peers: readonly Peer[], localAddresses: readonly Multiaddr[], now: number): Promise<void> {
-    const isDue = ({ direct }: Peer): boolean =>
-      direct !== undefined && now - (this.#probes.get(direct)?.at ?? Number.NEGATIVE_INFINITY) >= ROUND_INTERVAL_MS
-    const peer = peers.find(
-      (other) => other.isWanted && other.node.endpoints.length > 0 && isDue(other) && !this.hasReached(other),
-    )
-    if (peer?.direct === undefined) return
+    const candidates = peers.flatMap((peer) => {
+      const { direct, isWanted, node } = peer
+      if (direct === undefined || !isWanted || node.endpoints.length === 0) return []
 
-    const probe = { at: now, isOpen: false }
-    this.#probes.set(peer.direct, probe)
-    probe.isOpen = await probeNode(peer.node, localAddresses)
+      // Dialing the peer was as good as a first probe.
+      if (direct.direction === 'outbound' && !this.#probes.has(direct))
+        this.#probes.set(direct, { at: now, isOpen: true })
+      return { peer, direct, checkedAt: this.#probes.get(direct)?.at ?? now - ROUND_INTERVAL_MS }
+    })
+    const [next] = candidates.sort((a, b) => a.checkedAt - b.checkedAt)
+    if (next === undefined || now - next.checkedAt < ROUND_INTERVAL_MS) return
+
+    const probe = { at: now, isOpen: this.hasReached(next.peer) }
+    this.#probes.set(next.direct, probe)
+    probe.isOpen = await probeNode(next.peer.node, localAddresses)
   }
 
   /** Returns whether the rate limit allows a dial-back for this peer, and records it if so. */

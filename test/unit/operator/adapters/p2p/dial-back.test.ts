@@ -109,6 +109,24 @@ describe('DialBack', () => {
     })
   }
 
+  for (const direction of ['inbound', 'outbound'] as const) {
+    it(`notices after three minutes that the port of a peer with an ${direction} connection has closed`, async (t) => {
+      const network = await start(t, 2)
+      const endpoint = multiaddr(network.addresses()[0])
+      const node = { peerId: network.peerId, producers: [], endpoints: [endpoint] }
+      const peer = Object.assign(partialMock<Peer>({ isWanted: true, direct: { direction } }), { node })
+      const dialBack = new DialBack()
+      await dialBack.probeNext([peer], [endpoint], 0)
+      await network.close()
+
+      await dialBack.probeNext([peer], [endpoint], 179_000)
+      assert.equal(dialBack.hasReached(peer), true, 'before the next probe is due')
+
+      await dialBack.probeNext([peer], [endpoint], 180_000)
+      assert.equal(dialBack.hasReached(peer), false)
+    })
+  }
+
   it('limits the dial-backs of all peers together', () => {
     const dialBack = new DialBack()
     const admitted = (now: number) =>
