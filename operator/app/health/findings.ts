@@ -243,7 +243,7 @@ export const FINDINGS = {
     subject: 'nodes',
     stops: NOTHING,
     meaning: 'A node is down, disagrees with the others or fails a check, but another node is working.',
-    advice: 'fix that node so that it can serve as a fallback',
+    advice: 'fix that node. If it is your first one, rotations can stall until the signer switches to a fallback',
     find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).minor),
   },
   SIGNED_AHEAD: {
@@ -673,7 +673,8 @@ const POOL_OUTAGES: readonly FindingCode[] = ['CUT_OFF', 'NO_QUORUM', 'POOL_STOP
 
 /**
  * The findings from which a finding can follow. It is folded under the first of them that the operator has. A beacon
- * node and an execution client need each other, so either falls behind when the other is down.
+ * node and an execution client need each other, so either falls behind when the other is down. NODE_FAULT counts only
+ * if it is about a first node, because the signer stays with its first execution client long after the operator has left.
  */
 export const FOLLOWS_FROM: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
   // Other operators hang up on a producer that has withdrawn its bond.
@@ -683,9 +684,9 @@ export const FOLLOWS_FROM: Readonly<Partial<Record<FindingCode, readonly Finding
   NO_PEERS: ['PRODUCER_LEFT'],
   NOT_SYNCED: ['BEACON_NODE', 'EXECUTION_CLIENT'],
   NO_NEW_BLOCK: ['EXECUTION_CLIENT', 'BEACON_NODE', 'NOT_SYNCED'],
-  SIGNER_REFUSES: ['DISK_FULL', 'DISK', 'EXECUTION_CLIENT'],
-  TASK_FAILS: NODE_OUTAGES,
-  OPTIONAL_TASK_FAILS: NODE_OUTAGES,
+  SIGNER_REFUSES: ['DISK_FULL', 'DISK', 'EXECUTION_CLIENT', 'NODE_FAULT'],
+  TASK_FAILS: [...NODE_OUTAGES, 'NODE_FAULT'],
+  OPTIONAL_TASK_FAILS: [...NODE_OUTAGES, 'NODE_FAULT'],
   TASK_UNPROVEN: NODE_OUTAGES,
   NO_FINALITY: NODE_OUTAGES,
   CUT_OFF: OWN_OUTAGES,
@@ -718,15 +719,26 @@ export function getSeverity({
   return isCritical || stops.includes('readiness') ? 'critical' : 'warning'
 }
 
-/** Returns everything that is wrong or unproven, in the order of the table. Consequences are folded under their cause. */
-export function listFindings(facts: Facts): readonly Finding[] {
-  const all = Object.entries<Row>(FINDINGS).flatMap(([code, row]) =>
-    [row.find(facts) || []].flat().map((found) => addFullRelays(toFinding(code, row, found), row, facts)),
+/** Returns everything that is wrong or unproven, in the order of the table. */
+export const listUnfolded = (facts: Facts): readonly Finding[] => listCases(facts).map(({ finding }) => finding)
+
+const listCases = (facts: Facts) =>
+  Object.entries<Row>(FINDINGS).flatMap(([code, row]) =>
+    [row.find(facts) || []].flat().map((found) => ({
+      finding: addFullRelays(toFinding(code, row, found), row, facts),
+      isAboutFallback: typeof found !== 'string' && found.isAboutFallback === true,
+    })),
   )
+
+/** Like `listUnfolded`, but consequences are folded under their cause. */
+export function listFindings(facts: Facts): readonly Finding[] {
+  const cases = listCases(facts)
+  const all = cases.map(({ finding }) => finding)
+  const possibleCauses = cases.flatMap(({ finding, isAboutFallback }) => (isAboutFallback ? [] : finding))
 
   const findRoot = (finding: Finding): Finding => {
     const causes = FOLLOWS_FROM[finding.code as FindingCode] ?? []
-    const [cause] = causes.flatMap((code) => all.find((other) => other.code === code) ?? [])
+    const [cause] = causes.flatMap((code) => possibleCauses.find((other) => other.code === code) ?? [])
     return cause === undefined ? finding : findRoot(cause)
   }
 
@@ -806,10 +818,15 @@ function findNodeFaults(facts: Facts, kind: keyof Facts['nodes']) {
   for (const node of nodes) {
     const label = nodes.length === 1 ? NODE_LABELS[kind] : `${NODE_LABELS[kind]} ${node.name}`
     const state = node.state === 'otherChain' ? 'on a different chain' : node.state === 'behind' ? 'behind' : 'down'
-    if (node.state !== 'up')
-      sorted[isSevere.down ? 'down' : 'minor'].push({ title: `${label} is ${state}`, cause: node.reason })
+
+    const add = (weight: keyof typeof isSevere, found: Exclude<Case, string>): void => {
+      if (isSevere[weight]) sorted[weight].push(found)
+      else sorted.minor.push({ ...found, isAboutFallback: node !== nodes[0] })
+    }
+
+    if (node.state !== 'up') add('down', { title: `${label} is ${state}`, cause: node.reason })
     for (const { weight, found, advice } of isUsable(node) ? node.faults : [])
-      sorted[isSevere[weight] ? weight : 'minor'].push({ cause: `${label} ${found}`, advice })
+      add(weight, { cause: `${label} ${found}`, advice })
   }
 
   return sorted

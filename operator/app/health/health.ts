@@ -17,7 +17,7 @@ import type { BeaconHub } from '../node/beacon-hub.ts'
 import type { Attesting } from '../status/attesting.ts'
 import { createMemberLogger } from '../status/clusters.ts'
 import { watchDiskSpace } from './disk-space.ts'
-import { type Facts, isLogged, isNodeOutage, isUsable, listFindings, listOthers } from './findings.ts'
+import { type Facts, isLogged, isNodeOutage, isUsable, listFindings, listOthers, listUnfolded } from './findings.ts'
 import type { NodeFaults } from './node-checks.ts'
 
 /** Where the facts come from. The optional parts are added during the start. */
@@ -149,8 +149,9 @@ export class Health {
   /** Returns the findings that stop something, for one producer or for any. */
   findObstacles(stopped: Stopped, producer?: ProducerId): readonly Finding[] {
     // No finding about pools stops check-ins or the lease. Both ask often, and with many seats the facts are costly.
-    const facts = stopped === 'readiness' ? this.#collectFacts() : this.#collectFacts(NO_POOLS)
-    return listFindings(facts).filter(
+    // Nor are findings folded for them, because a cause may concern all producers while its effect stops only one.
+    const findings = stopped === 'readiness' ? this.list() : listUnfolded(this.#collectFacts(NO_POOLS))
+    return findings.filter(
       ({ stops, producerId }) =>
         stops.includes(stopped) && (producer === undefined || (producerId ?? producer) === producer),
     )

@@ -18,7 +18,11 @@ export type PoolFacts = {
 /** One case of a row: its cause, and whatever it knows better than the row. */
 export type Case =
   | string
-  | (Pick<Finding, 'cause'> & Partial<Pick<Finding, 'title' | 'advice' | 'blame' | 'producerId'>>)
+  | (Pick<Finding, 'cause'> &
+      Partial<Pick<Finding, 'title' | 'advice' | 'blame' | 'producerId'>> & {
+        /** It is a fault of a node that is not in use, so nothing else follows from it. */
+        readonly isAboutFallback?: boolean
+      })
 
 /** A lost block is a warning for at most this many epochs: about three and a half hours on mainnet. */
 export const LOST_BLOCK_EPOCHS = 32

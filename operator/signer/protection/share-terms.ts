@@ -79,7 +79,7 @@ export function createShareTerms(sources: {
     if (openPledges.length === 0 && !mayHaveLostPledge(share)) return undefined
     if (view !== undefined && epoch <= getLastSafeSigningEpoch(view.finalizedEpoch)) return undefined
 
-    const reason = `may have agreed to a rotation: the chain is final up to epoch ${view?.finalizedEpoch ?? 'none'}, too little to sign for epoch ${epoch}`
+    const reason = `may have agreed to a rotation: its execution client is final up to epoch ${view?.finalizedEpoch ?? 'none'}, too little to sign for epoch ${epoch}`
     return { rule: 'FINALITY_BEHIND', reason }
   }
 
@@ -96,7 +96,8 @@ export function createShareTerms(sources: {
     }
 
     const term = findSigningTerm({ head, finalized: view?.finalized.get(poolId) }, epoch)
-    if (term === undefined) return refuseOtherTerm(`the rotation that covers epoch ${epoch} is not final`)
+    if (term === undefined)
+      return refuseOtherTerm(`the rotation that covers epoch ${epoch} is not final on the signer’s execution client`)
     if (term.drawId !== drawId)
       return refuseOtherTerm(
         `epoch ${epoch} belongs to the cluster of draw ${term.drawId}, but the share is from draw ${drawId}`,

@@ -318,6 +318,32 @@ describe('listFindings', () => {
   })
 })
 
+describe('a beacon node that dies during a rotation', () => {
+  const failure = { reason: 'the rotation is not final', firstAgoMs: 4 * EPOCH_MS, lastAgoMs: 0 }
+  const tasks = ['attesting', 'proposing', 'selecting'].map((name) => ({ ...hanging, name, runningMs: 0, failure }))
+  const dead = { ...down, name: 'http://dead' }
+  const deadFirst = { beacon: [dead, up], execution: [up] }
+  const refused = { ...stalled, isSignerRefusing: true }
+
+  for (const [situation, producer] of [
+    ['its only pool', refused],
+    ['one of its pools', { self: 1, state: 'attesting' }],
+  ] as const) {
+    it(`is the one critical finding if it is the first node, and the signer refuses ${situation}`, () => {
+      const findings = find({ nodes: deadFirst, tasks, producers: [producer] })
+      assert.deepEqual(
+        findings.map(({ title, severity }) => ({ title, severity })),
+        [{ title: 'the beacon node http://dead is down', severity: 'critical' }],
+      )
+    })
+  }
+
+  it('hides no other finding if it is only a fallback', () => {
+    const nodes = { beacon: [up, dead], execution: [up] }
+    assert.deepEqual(findCodes({ nodes, producers: [refused] }), ['NODE_FAULT', 'SIGNER_REFUSES'])
+  })
+})
+
 describe('bad news', () => {
   const logged = Object.entries(FINDINGS).filter(([, row]) => 'isLogged' in row)
 

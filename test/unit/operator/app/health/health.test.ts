@@ -220,6 +220,26 @@ describe('Health', () => {
     assert.match(JSON.stringify(lines), /not ready.*no member can reach this operator/)
   })
 
+  it('stops the check-ins of only the refused producer, although a dead first node explains the refusal', async () => {
+    const { health } = await running()
+    const SECOND = toProducerId(2)
+    const createProducer = (self: typeof FIRST, attesting: Attesting) => ({
+      self,
+      attesting: () => attesting,
+      checkInObstacle: () => undefined,
+    })
+    health.add({
+      execution: { health: () => [{ ...up, state: 'behind' }, up] },
+      producers: [
+        createProducer(FIRST, { state: 'stalled', reason: 'not final', isSignerRefusing: true }),
+        createProducer(SECOND, { state: 'attesting' }),
+      ],
+    })
+
+    assert.equal(health.findObstacles('check-ins', FIRST).length, 1)
+    assert.deepEqual(health.findObstacles('check-ins', SECOND), [])
+  })
+
   it('logs a slashing pause once for each time that it starts', async () => {
     const { health, arrive } = await running()
     const { log, lines } = recordingLog()
