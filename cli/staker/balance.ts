@@ -1,6 +1,5 @@
 import { canAnnualize, computeNetRate, getPriceHistory, type Rate } from '#client/history.ts'
 import { getLatestView, type Network } from '#client/network.ts'
-import { getStalePriceWarning, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
 import {
   computeLossCover,
   convertToAssets,
@@ -9,11 +8,13 @@ import {
   getWithdrawalRequests,
   type Position,
 } from '#client/queries.ts'
+import { listWarnings } from '#client/warnings.ts'
 import { formatEth, formatExactEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { connect, printResult, type ReadFlags, resolveAddress } from './connection.ts'
 import { formatRequest } from './format.ts'
+import { formatWarning } from './warnings.ts'
 
 /** The periods, in days, over which the APR is shown. */
 const RATE_PERIOD_DAYS = [7, 30] as const
@@ -26,27 +27,34 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
   const network = await connect(flags)
   const view = await getLatestView(network)
   const overview = await getOverview(network, view)
-  const [position, requests, points] = await Promise.all([
+  const [position, requests, history, redeemable] = await Promise.all([
     getPosition(network, view, address),
     getWithdrawalRequests(view, overview, address),
     getPriceHistory(view),
+    overview.isWoundDown ? view.read('windDown', 'redeemable', address) : 0n,
   ])
   const balance = convertToAssets(overview, position.shares)
   const wrapped = convertToAssets(overview, position.wrapped)
-  const rates = RATE_PERIOD_DAYS.flatMap((days) => computeNetRate(points, days) ?? [])
-  const growth = computeDailyGrowth(balance + wrapped, rates[0])
+  const rates = RATE_PERIOD_DAYS.flatMap((days) => computeNetRate(history, days) ?? [])
+  const warnings = listWarnings({ network, overview, history })
+  // Past rewards predict nothing in a network that has a warning.
+  const growth = warnings.length > 0 ? 0n : computeDailyGrowth(balance + wrapped, rates[0])
   const lastProof = `the balances were last proven ${formatRoughDuration(overview.time - overview.lastProofAt)} ago`
-  const warning = getStalePriceWarning(overview)
-  const sentences = [
-    `${address} holds ${formatEth(balance)} as bETH${formatWrapped(position, wrapped)}`,
+  const outlook = [
     rates.length === 0
       ? `the APR will be known after two balance proofs; ${lastProof}`
       : `${formatRates(network, rates)}; ${lastProof}`,
     ...(growth > 0n ? [`at this rate it grows by ${formatEth(growth)} a day`] : []),
     `the reserve and the producers’ bonds absorb the first ${formatEth(computeLossCover(overview))} of any loss before stakers do`,
-    ...(overview.isSlashingPaused ? [SLASHING_PAUSE_NOTICE] : []),
-    ...(warning === undefined ? [] : [warning]),
-    ...requests.map(formatRequest),
+  ]
+  const redemption = [
+    `it can redeem ${formatEth(redeemable)} for its bETH now, and more if validators are still exiting`,
+  ]
+  const sentences = [
+    `${address} holds ${formatEth(balance)} as bETH${formatWrapped(position, wrapped)}`,
+    ...warnings.map(formatWarning),
+    ...(overview.isWoundDown ? redemption : outlook),
+    ...requests.map((request) => formatRequest(request, overview)),
   ]
   printResult(flags, sentences, {
     address,
@@ -58,6 +66,9 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
     lastProofAt: overview.lastProofAt,
     cover: computeLossCover(overview),
     isSlashingPaused: overview.isSlashingPaused,
+    isWoundDown: overview.isWoundDown,
+    redeemable,
+    warnings,
     requests,
   })
 }

@@ -15,11 +15,13 @@ import {
   resolveAddress,
   type WalletFlags,
 } from './connection.ts'
+import { formatWarning, readWarnings } from './warnings.ts'
 
 export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
   const account = await connectAccount(flags)
   const { network, address } = account
-  const balance = await (await getLatestView(network)).read('cdt', 'balanceOf', address)
+  const view = await getLatestView(network)
+  const balance = await view.read('cdt', 'balanceOf', address)
   if (amount > balance)
     throw new StakerError(
       'INSUFFICIENT_BALANCE',
@@ -28,6 +30,7 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
 
   const summary = [
     `Lock ${formatExactEth(amount)} CDT. You receive a share of the fee, and cannot unlock the CDT until the lock expires.`,
+    ...(await readWarnings(network, await getOverview(network, view))).map(formatWarning),
   ]
   await confirmAndSend(
     flags,

@@ -1,5 +1,5 @@
 import type { Notice, TextStyle } from '#client/notices.ts'
-import type { WithdrawalRequest } from '#client/queries.ts'
+import type { Overview, WithdrawalRequest } from '#client/queries.ts'
 import type { Period } from '#client/wait-times.ts'
 import { formatEth } from '#common/amounts.ts'
 import { formatTime } from '#common/text.ts'
@@ -11,9 +11,14 @@ const STAGE_TEXTS: Readonly<Record<WithdrawalRequest['stage'], string>> = {
 }
 
 /** Describes a withdrawal request and its stage. */
-export function formatRequest({ id, stage, amount, claimable }: WithdrawalRequest): string {
+export function formatRequest(
+  { id, stage, amount, claimable }: WithdrawalRequest,
+  { isWoundDown }: Pick<Overview, 'isWoundDown'>,
+): string {
+  const state =
+    isWoundDown && stage !== 'ready' ? 'has to be redeemed instead, after the wind-down' : STAGE_TEXTS[stage]
   const partialPayment = stage !== 'ready' && claimable > 0n ? `; ${formatEth(claimable)} can already be claimed` : ''
-  return `request ${id} for ${formatEth(stage === 'ready' ? claimable : amount)} ${STAGE_TEXTS[stage]}${partialPayment}`
+  return `request ${id} for ${formatEth(stage === 'ready' ? claimable : amount)} ${state}${partialPayment}`
 }
 
 /** Formats the period in which something is expected. */

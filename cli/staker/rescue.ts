@@ -5,13 +5,14 @@ import { STAKER_GAS_RESERVE, UNATTENDED_MAX_GAS_PRICE } from '#client/gas.ts'
 import { getLatestView } from '#client/network.ts'
 import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
 import { computeExitFee, convertToAssets, dropDust, getOverview, sumRequest } from '#client/queries.ts'
+import { REVERT_MESSAGES } from '#client/reverts.ts'
 import { formatEth } from '#common/amounts.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
 import { MAX_REQUEST_FEE, openProofContext } from '#upkeep/rescue/context.ts'
 import { WIND_DOWN_EFFECT } from '#upkeep/rescue/last-resort.ts'
 import * as upkeep from '#upkeep/rescue/rescue.ts'
-import type { Account, Progress } from '#upkeep/staker/account.ts'
+import { type Account, type Progress, StakerError } from '#upkeep/staker/account.ts'
 import { type Amount, readHoldings, readOpenRequests } from '#upkeep/staker/requests.ts'
 import {
   connectUpkeepAccount,
@@ -22,6 +23,7 @@ import {
   type UpkeepPayer,
   type WalletFlags,
 } from './connection.ts'
+import { formatWarning, readWarnings } from './warnings.ts'
 
 type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
 type RescueFlags = BeaconFlags & { readonly declareWindDown?: true }
@@ -123,6 +125,7 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
     'A request cannot be cancelled.',
     ...describeWindDown(amount, mayDeclareWindDown),
+    ...(await readWarnings(network, overview)).map(formatWarning),
   ]
   const summary = [
     ...(overview.isWoundDown ? redemption : withdrawal),
@@ -155,9 +158,12 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
   const { network } = account
   const options = createRunOptions(flags, () => undefined)
   options.progress.onWaiting = skipRepeats(console.error)
-  if (flags.print) return printStep(account, await getNextBalanceProofCall(account, options))
 
   const before = await getOverview(network, await getLatestView(network))
+  // The contracts would still take a snapshot, and reject only the last call of its proof.
+  if (before.isWoundDown) throw new StakerError('WOUND_DOWN', REVERT_MESSAGES.WoundDown())
+  if (flags.print) return printStep(account, await getNextBalanceProofCall(account, options))
+
   const summary = [
     `Prove the balances of all pools, in several transactions. They were last proven ${formatRoughDuration(before.time - before.lastProofAt)} ago.`,
   ]

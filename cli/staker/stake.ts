@@ -1,25 +1,23 @@
 import * as actions from '#client/actions.ts'
-import { getPriceHistory } from '#client/history.ts'
 import { getLatestView } from '#client/network.ts'
-import { getDepositNotices, getStoppedEarningWarning } from '#client/notices.ts'
+import { getDepositNotices } from '#client/notices.ts'
 import { convertToAssets, getOverview } from '#client/queries.ts'
 import { formatEth, formatExactEth, WEI_PER_GWEI } from '#common/amounts.ts'
 import { StakerError } from '#upkeep/staker/account.ts'
 import { type Amount, type Holder, readHoldings } from '#upkeep/staker/requests.ts'
 import { confirmAndSend, connectAccount, connectLeavingAccount, type WalletFlags } from './connection.ts'
 import { formatNotice, TEXT_STYLE } from './format.ts'
+import { formatWarning, readWarnings } from './warnings.ts'
 
 export async function stake(amount: bigint, flags: WalletFlags): Promise<void> {
   const account = await connectAccount(flags)
   const { network, address } = account
-  const view = await getLatestView(network)
-  const [overview, history] = await Promise.all([getOverview(network, view), getPriceHistory(view)])
-  const warning = getStoppedEarningWarning(network, overview, history)
+  const overview = await getOverview(network, await getLatestView(network))
   const notices = getDepositNotices(network, overview, TEXT_STYLE)
   const summary = [
     `Stake ${formatEth(amount)}. You receive ${formatEth(amount)} as bETH.`,
     ...notices.map(formatNotice),
-    ...(warning === undefined ? [] : [formatNotice(['Warning', warning])]),
+    ...(await readWarnings(network, overview)).map(formatWarning),
   ]
   await confirmAndSend(flags, account, { summary, transactions: [actions.deposit(network, amount)] }, async () => {
     const { balance, text } = await readNewBalance(account, 'bETH')
@@ -42,6 +40,7 @@ export async function wrap(requested: Amount, flags: WalletFlags): Promise<void>
 
   const summary = [
     `Wrap ${formatEth(amount)} of bETH. You receive about ${formatExactEth((amount * overview.totalShares) / overview.totalAssets)} wBondETH.`,
+    ...(await readWarnings(network, overview)).map(formatWarning),
   ]
   await confirmAndSend(
     flags,

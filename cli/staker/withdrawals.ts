@@ -1,17 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { claimInBatches } from '#client/actions.ts'
 import { type BlockView, getLatestView, type Network } from '#client/network.ts'
-import { getWithdrawalNotices, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
+import { getWithdrawalNotices } from '#client/notices.ts'
 import {
   computeStakeValue,
   dropDust,
   getOverview,
   getWithdrawalRequests,
   type Overview,
+  sumRequest,
   type WithdrawalRequest,
 } from '#client/queries.ts'
 import { explainError } from '#client/refusals.ts'
+import { REVERT_MESSAGES } from '#client/reverts.ts'
 import { estimateClaimPeriod, estimateWaits, type WaitEstimate } from '#client/wait-times.ts'
+import { listWarnings } from '#client/warnings.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
 import { StakerError } from '#upkeep/staker/account.ts'
@@ -35,6 +38,7 @@ import {
   type WalletFlags,
 } from './connection.ts'
 import { formatNotice, formatPeriod, formatRequest, TEXT_STYLE } from './format.ts'
+import { formatWarning, readWarnings } from './warnings.ts'
 
 /** How long a command waits for the estimate of the wait times before it continues without one. */
 const ESTIMATE_TIMEOUT_MS = 10_000
@@ -52,9 +56,10 @@ export async function showRequests(owner: Address | undefined, flags: ReadFlags)
   const network = await connect(flags)
   const view = await getLatestView(network)
   const overview = await getOverview(network, view)
-  const [open, waits] = await Promise.all([
+  const [open, waits, warnings] = await Promise.all([
     getWithdrawalRequests(view, overview, address),
-    tryEstimateWaits(network, view, overview),
+    overview.isWoundDown ? undefined : tryEstimateWaits(network, view, overview),
+    readWarnings(network, overview),
   ])
   const dated = open.map((request) => ({
     ...request,
@@ -62,16 +67,12 @@ export async function showRequests(owner: Address | undefined, flags: ReadFlags)
       waits !== undefined && { ready: estimateClaimPeriod(network, overview, waits, request) }),
   }))
   const texts = dated.map(({ ready, ...request }) => {
-    if (request.stage === 'ready') return formatRequest(request)
-    return `${formatRequest(request)}, ${ready === undefined ? 'wait time unknown' : `ready ${formatPeriod(ready)}`}`
+    if (request.stage === 'ready' || overview.isWoundDown) return formatRequest(request, overview)
+    return `${formatRequest(request, overview)}, ${ready === undefined ? 'wait time unknown' : `ready ${formatPeriod(ready)}`}`
   })
-  const pauseNotice = overview.isSlashingPaused ? [`${SLASHING_PAUSE_NOTICE} No request is paid until then.`] : []
-  const data = { address, requests: dated, isSlashingPaused: overview.isSlashingPaused }
-  printResult(
-    flags,
-    open.length === 0 ? `${address} has no open withdrawal requests` : [...texts, ...pauseNotice],
-    data,
-  )
+  const lines = open.length === 0 ? [`${address} has no open withdrawal requests`] : texts
+  const data = { address, requests: dated, isSlashingPaused: overview.isSlashingPaused, warnings }
+  printResult(flags, [...lines, ...warnings.map(formatWarning)], data)
 }
 
 export async function withdraw(requested: Amount, flags: WalletFlags): Promise<void> {
@@ -91,16 +92,13 @@ export async function withdraw(requested: Amount, flags: WalletFlags): Promise<v
   )
   const hasDependentTransaction = transactions.length > 1
   const title = `Withdraw ${formatEth(amount)} of your stake.${hasDependentTransaction ? ' A first transaction turns wBondETH into bETH.' : ''}`
-  await confirmAndSend(
-    flags,
-    account,
-    { summary: [title, ...notices.map(formatNotice)], transactions, hasDependentTransaction },
-    (receipt) => {
-      const data = parseWithdrawalRequest(network, receipt)
-      const next = 'track it with "openpools requests", and collect the ETH with "openpools claim"'
-      return { message: `request ${data.requestId} for ${formatEth(data.amount)} is queued; ${next}`, data }
-    },
-  )
+  const warnings = await readWarnings(network, overview)
+  const summary = [title, ...notices.map(formatNotice), ...warnings.map(formatWarning)]
+  await confirmAndSend(flags, account, { summary, transactions, hasDependentTransaction }, (receipt) => {
+    const data = parseWithdrawalRequest(network, receipt)
+    const next = 'track it with "openpools requests", and collect the ETH with "openpools claim"'
+    return { message: `request ${data.requestId} for ${formatEth(data.amount)} is queued; ${next}`, data }
+  })
 }
 
 type ClaimFlags = WalletFlags & { readonly wait?: true }
@@ -110,50 +108,58 @@ const FIRST_POLL_MS = 1_000
 const MAX_POLL_MS = 60_000
 const POLL_GROWTH = 1.2
 
+/** The requests that the user wants to claim, and the network's state at the same time. */
+type Wanted = { readonly open: readonly WithdrawalRequest[]; readonly overview: Overview }
+
+/** Reads the given request, or all but dust. */
+async function readWanted(account: Holder, requestId: bigint | undefined): Promise<Wanted> {
+  const { network } = account
+  const requests = await readOpenRequests(account, requestId === undefined ? undefined : new Set([requestId]))
+  return { open: dropDust(network, requests), overview: await getOverview(network, await getLatestView(network)) }
+}
+
 /**
- * Returns the open requests that the user wants to claim: the given one, or all but dust. If they are all unpaid, it first waits for a
- * payment: with --wait, or if the user agrees in a terminal. --yes alone does not wait, so that no script hangs for days.
- * @throws StakerError NOTHING_TO_CLAIM if the user does not want to wait.
+ * Describes the requests if none of them has been paid anything, and otherwise returns undefined.
+ * @throws StakerError WOUND_DOWN if they never will be.
  */
-async function waitForPayment(
-  account: Holder,
-  requestId: bigint | undefined,
-  flags: ClaimFlags,
-): Promise<readonly WithdrawalRequest[]> {
-  const readWanted = async () =>
-    dropDust(
-      account.network,
-      await readOpenRequests(account, requestId === undefined ? undefined : new Set([requestId])),
-    )
-  let open = await readWanted()
+function describeUnpaid({ network }: Holder, { open, overview }: Wanted): string | undefined {
+  const isWaiting = open.length > 0 && open.every(({ stage, claimable }) => stage !== 'ready' && claimable === 0n)
+  if (!isWaiting) return undefined
+  if (overview.isWoundDown) throw new StakerError('WOUND_DOWN', REVERT_MESSAGES.WoundDown())
 
-  const describeUnpaid = (): string | undefined => {
-    const isWaiting = open.length > 0 && open.every(({ stage, claimable }) => stage !== 'ready' && claimable === 0n)
-    return isWaiting ? open.map(formatRequest).join('; ') : undefined
-  }
+  const requests = open.map((request) => formatRequest(request, overview)).join('; ')
+  return [`${requests}.`, ...listWarnings({ network, overview, history: [] }).map(formatWarning)].join(' ')
+}
 
-  const unpaid = describeUnpaid()
-  if (unpaid === undefined) return open
+/**
+ * Returns the requests that the user wants to claim. If they are all unpaid, it first waits for a payment: with --wait,
+ * or if the user agrees in a terminal. --yes alone does not wait, so that no script hangs for days.
+ * @throws StakerError NOTHING_TO_CLAIM if the user does not want to wait, or like `describeUnpaid`.
+ */
+async function waitForPayment(account: Holder, requestId: bigint | undefined, flags: ClaimFlags): Promise<Wanted> {
+  let wanted = await readWanted(account, requestId)
+  const unpaid = describeUnpaid(account, wanted)
+  if (unpaid === undefined) return wanted
 
   const canAsk = process.stdin.isTTY && !flags.yes
-  const agrees = flags.wait || (canAsk && (await askYesOrNo(`Your ${unpaid}. That can take days. Wait?`)))
+  const agrees = flags.wait || (canAsk && (await askYesOrNo(`Your ${unpaid} That can take days. Wait?`)))
 
   if (!agrees) {
     const advice = '"openpools claim --wait" waits for it, and "openpools requests" estimates how long'
-    throw new StakerError('NOTHING_TO_CLAIM', `${account.address} has nothing to claim now: ${unpaid}. ${advice}`)
+    throw new StakerError('NOTHING_TO_CLAIM', `${account.address} has nothing to claim now: ${unpaid} ${advice}`)
   }
 
   let shown: string | undefined
 
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(MAX_POLL_MS, pollMs * POLL_GROWTH)) {
-    const status = describeUnpaid()
-    if (status === undefined) return open
-    if (status !== shown) console.error(`Your ${status}. You can stop with Ctrl-C, and claim later.`)
+    const status = describeUnpaid(account, wanted)
+    if (status === undefined) return wanted
+    if (status !== shown) console.error(`Your ${status} You can stop with Ctrl-C, and claim later.`)
     shown = status
     await sleep(pollMs)
 
     try {
-      open = await readWanted()
+      wanted = await readWanted(account, requestId)
     } catch (error) {
       // A wait of days has to outlast a restart of the node.
       console.error(`Cannot read your requests, will retry: ${explainError(error)}`)
@@ -161,21 +167,30 @@ async function waitForPayment(
   }
 }
 
+/** Returns the sentence that keeps a partial payment from reading like a loss. `waiting` is in wei. */
+function describeRest(waiting: bigint, { isWoundDown }: Overview): string {
+  const next = isWoundDown ? 'redeem it with "openpools rescue all"' : 'collect it with "openpools claim --wait"'
+  return `Up to ${formatEth(waiting)} is still waiting: ${next}`
+}
+
 export async function claim(requestId: bigint | undefined, flags: ClaimFlags): Promise<void> {
   const account = await connectLeavingAccount(flags)
   const { network, address } = account
-  const open = await waitForPayment(account, requestId, flags)
+  const { open, overview } = await waitForPayment(account, requestId, flags)
+  const warnings = (await readWarnings(network, overview)).map(formatWarning)
   const requestIds =
     requestId === undefined ? open.filter(({ claimable }) => claimable > 0n).map(({ id }) => id) : [requestId]
 
   if (requestIds.length === 0) {
-    const waiting = open.length === 0 ? '' : `: ${open.map(formatRequest).join('; ')}`
-    throw new StakerError('NOTHING_TO_CLAIM', `${address} has nothing to claim now${waiting}`)
+    const waiting = open.length === 0 ? '' : `: ${open.map((request) => formatRequest(request, overview)).join('; ')}`
+    throw new StakerError('NOTHING_TO_CLAIM', [`${address} has nothing to claim now${waiting}`, ...warnings].join('. '))
   }
 
-  const payout = open.filter(({ id }) => requestIds.includes(id)).reduce((sum, { claimable }) => sum + claimable, 0n)
+  const payout = open.reduce((sum, { claimable }) => sum + claimable, 0n)
+  const total = open.reduce((sum, request) => sum + sumRequest(request), 0n)
   const summary = [
     `Claim ${requestIds.length === 1 ? `request ${requestIds[0]}` : `${requestIds.length} requests`}. You receive ${formatEth(payout)}.`,
+    ...warnings,
   ]
   await confirmAndSend(
     flags,
@@ -183,7 +198,10 @@ export async function claim(requestId: bigint | undefined, flags: ClaimFlags): P
     { summary, transactions: await claimInBatches(network, requestIds, address) },
     (_, receipts) => {
       const amount = receipts.reduce((sum, receipt) => sum + parseClaimedAmount(network, receipt), 0n)
-      return { message: `${formatEth(amount)} paid to ${address}`, data: { requestIds, amount } }
+      // More may have been paid since the requests were read.
+      const waiting = total > amount ? total - amount : 0n
+      const rest = waiting === 0n ? '' : `. ${describeRest(waiting, overview)}`
+      return { message: `${formatEth(amount)} paid to ${address}${rest}`, data: { requestIds, amount, waiting } }
     },
   )
 }

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import { getStalePriceWarning, getStoppedEarningWarning, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
+import { listWarnings } from '#client/warnings.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { ClaimNotice } from './components/claim-notice.tsx'
 import { ConnectFirst } from './components/connect-first.tsx'
@@ -44,7 +44,7 @@ const HEADER_LINKS: readonly ScreenName[] = ['stake', 'withdraw', 'rewards', 'ne
 /** A phone has no room for `producer` in the header, and only a phone shows it in the footer. */
 const FOOTER_LINKS: readonly ScreenName[] = ['producer', 'contracts', 'wrap', 'cdt']
 /** After a wind-down, `WIND_DOWN` replaces these screens. */
-const STAKER_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'withdraw', 'rewards', 'reserves']
+const STAKER_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'withdraw', 'reserves']
 /** Screens that are of use before the page can read the chain. */
 const OFFLINE_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'withdraw', 'producer']
 
@@ -110,7 +110,7 @@ function Header() {
         {store.overview.value?.isWoundDown === true ? (
           <>
             <a href="#stake">Redeem</a>
-            <ScreenLinks names={['network', 'producer']} />
+            <ScreenLinks names={['rewards', 'network', 'producer']} />
           </>
         ) : (
           <ScreenLinks names={HEADER_LINKS} />
@@ -150,10 +150,8 @@ export function App() {
   const { name, subject } = route.value
   const overview = store.overview.value
   const network = store.network.value
-  const warning =
-    overview &&
-    (getStalePriceWarning(overview) ?? (network && getStoppedEarningWarning(network, overview, store.history.value)))
   const [title, Content, width] = selectScreen(name)
+  const warnings = network && overview ? listWarnings({ network, overview, history: store.history.value }) : []
   document.title = `${title} · Open Pools`
   return (
     <>
@@ -164,21 +162,17 @@ export function App() {
         <p class="page-error" role="status">
           {store.error.value}
         </p>
-        {overview?.isSlashingPaused === true && (
-          <p class="card warning" role="status">
-            {SLASHING_PAUSE_NOTICE} Balances may still fall. In the meantime, no one can stake, no withdrawal is paid,
-            and no bond can be withdrawn.
-          </p>
-        )}
+        {warnings
+          .filter(({ code }) => code !== 'WOUND_DOWN' || Content !== WindDown)
+          .map(({ code, text }) => (
+            <p key={code} class="card warning" role="status" data-warning={code}>
+              {text}
+            </p>
+          ))}
         {isLeaveOnly.value && (
           <p class="card warning" role="status">
             This deployment could not be verified because the node has pruned its blocks. You can only withdraw here.
             The commands <code>unwrap</code>, <code>cdt unlock</code> and <code>leave</code> work too.
-          </p>
-        )}
-        {warning !== undefined && (
-          <p class="card warning" role="status">
-            {warning}
           </p>
         )}
         {Content !== Withdraw && Content !== WindDown && <ClaimNotice key={connection.value?.account} />}

@@ -87,6 +87,20 @@ export function canAnnualize({ secondsPerEpoch }: Pick<Network, 'secondsPerEpoch
   return secondsPerEpoch >= MAINNET_SECONDS_PER_EPOCH && days >= 0.9 && growth >= 0
 }
 
+/** A smaller relative fall of the price is not worth reporting: a millionth is about 20 minutes of rewards. */
+const MIN_FALL = 1e-6
+
+/** Returns when the share price last fell (seconds since 1970), and by which fraction. Undefined if it never has. */
+export function findLatestLoss(
+  points: readonly PricePoint[],
+): { readonly time: number; readonly fraction: number } | undefined {
+  const changes = points.map((point, index) => ({
+    time: point.time,
+    fraction: 1 - toPrice(point) / toPrice(points[index - 1] ?? point),
+  }))
+  return changes.findLast(({ fraction }) => fraction >= MIN_FALL)
+}
+
 /** Below this APR a network counts as not earning. It is above 0, because exit fees raise the price a little too. */
 const MIN_EARNING_RATE = 0.001
 /** A smaller relative rise of the price is only rounding. */

@@ -1,5 +1,5 @@
+import { WEI_PER_GWEI } from '#common/amounts.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import { findEarningsGap, type PricePoint } from './history.ts'
 import type { Network } from './network.ts'
 import { computeExitFee, type Overview } from './queries.ts'
 import { estimateProofPeriod, type Period, type WaitEstimate } from './wait-times.ts'
@@ -22,31 +22,21 @@ export const SLASHING_PAUSE_NOTICE =
   'A slashing pause is active: slashed pools may lose more ETH than the bonds cover, and Ethereum has not applied their penalties yet. That takes at least 18 days, and can last for months.'
 
 /**
- * Returns a warning if the validators' balances have not been proven for so long that the price of bETH is stale, and
- * otherwise undefined. If that goes on, anybody can wind the network down for good. A loss that was never proven then
- * falls on all holders alike, instead of on the producers' bonds first.
+ * Says what a top-up of a bond pays for, and whether the producer has to make it. Amounts are in wei.
+ * @param missing The whole top-up.
  */
-export function getStalePriceWarning({
-  isStale,
-  isWoundDown,
-}: Pick<Overview, 'isStale' | 'isWoundDown'>): string | undefined {
-  if (!isStale || isWoundDown) return undefined
-  return 'The balances have gone unproven for too long. If this continues, anyone can end the network, and the producers’ bonds will no longer absorb an unproven loss first. Prove them now: "openpools prove-balances".'
-}
-
-/**
- * Returns a warning if a network that once earned has stopped earning, and otherwise undefined. The contracts keep
- * taking deposits when their validators are gone, as after a migration or a fork that replaces BLS signatures.
- * @param history The result of `getPriceHistory`.
- */
-export function getStoppedEarningWarning(
-  network: Pick<Network, 'balanceProofInterval'>,
-  { isWoundDown }: Pick<Overview, 'isWoundDown'>,
-  history: readonly PricePoint[],
-): string | undefined {
-  const seconds = isWoundDown ? undefined : findEarningsGap(network, history)
-  if (seconds === undefined) return undefined
-  return `This network has stopped earning: bETH has gained almost nothing for ${formatRoughDuration(seconds)} or more. Its validators may have exited permanently. A deposit may then earn nothing, and withdrawing it can take months.`
+export function explainTopUp(
+  { bond }: Pick<Network, 'bond'>,
+  { missing, penalties }: { readonly missing: bigint; readonly penalties: bigint },
+  { ether }: Pick<TextStyle, 'ether'>,
+): string {
+  // Shares round down, so a bond can lack a few wei more than its penalties.
+  const shared = missing - penalties < WEI_PER_GWEI ? 0n : missing - penalties
+  const need =
+    penalties > bond / 2n
+      ? 'A top-up is required, because a producer cannot check in while its own penalties exceed half a bond.'
+      : 'No top-up is required until its own penalties exceed half a bond.'
+  return `Of this sum, ${ether(penalties)} pays the producer’s own penalties, and ${ether(shared)} replaces losses that all bonds shared. ${need}`
 }
 
 /** Says why deposits are limited. */
@@ -100,7 +90,7 @@ function describeWait(
   payout: bigint,
   { ether, period }: TextStyle,
 ): string {
-  if (overview.isSlashingPaused) return `${SLASHING_PAUSE_NOTICE} No request is paid until then.`
+  if (overview.isSlashingPaused) return 'No request is paid until the slashing pause ends, which can take months.'
 
   if (payout <= overview.freeEther) {
     const proofPeriod = period(estimateProofPeriod(network, overview, overview.time))

@@ -93,7 +93,8 @@ export const REVERT_MESSAGES = {
   ERC4626ExceededMaxWithdraw: () => 'You do not have that much.',
   ERC20InsufficientAllowance: ({ spender }) => `${spender} is not allowed to spend that much. Approve it first.`,
   RequestTooSmall: ({ minimum }) => `The minimum withdrawal is ${formatEth(minimum)}, after the exit fee.`,
-  WoundDown: () => 'This network has ended. It no longer accepts deposits or requests.',
+  WoundDown: () =>
+    'This network is wound down, and no longer accepts deposits or requests. Redeem your ETH on the staking page, or with "openpools rescue all".',
   NotWoundDown: () => 'This is possible only after the network has ended.',
 
   DepositNotProven: ({ poolId }) =>

@@ -1,5 +1,5 @@
 import type { TestChainFlag } from '#cli/support/flags.ts'
-import { END_DATE_NOTICE } from '#client/notices.ts'
+import { END_DATE_NOTICE, explainTopUp } from '#client/notices.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { ProducerId, Root } from '#common/ids.ts'
 import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
@@ -53,11 +53,12 @@ export function addBond(
     // An interrupted call may have left a pending payment. Wait for it, so that nothing is paid twice.
     await waitForPendingTransactions(wallet)
 
-    const missing = await readShortfall(chain, producerId)
+    const { missing, explanation } = await readShortfall(chain, producerId)
     if (missing === 0n) return { producerId, missing, transaction: null }
 
     const summary = [
       `Pay ${formatEth(missing)} into the bond of producer ${producerId}. The bond belongs to its owner.`,
+      explanation,
       END_DATE_NOTICE.join(': '),
     ]
     return {
@@ -72,15 +73,24 @@ export function addBond(
   })
 }
 
-/** Returns the transaction that `addBond` would send. Undefined if nothing is missing. */
-export function buildAddBondTransaction(request: BondRequest): Promise<UnsentTransaction | undefined> {
+/**
+ * Returns the transaction that `addBond` would send. Undefined if nothing is missing.
+ * @param explain is told what the transaction pays for
+ */
+export function buildAddBondTransaction(
+  request: BondRequest,
+  explain: (text: string) => void = () => {},
+): Promise<UnsentTransaction | undefined> {
   return withDeployment(request, async (chain) => {
     const verified = await verifyChain(chain, request)
     const producerId = await findProducer(chain, request.producer)
     if (request.owner !== undefined) await assertOwner(chain, producerId, request.owner)
 
-    const missing = await readShortfall(chain, producerId)
-    return missing === 0n ? undefined : buildAddBond(verified, producerId, missing)
+    const { missing, explanation } = await readShortfall(chain, producerId)
+    if (missing === 0n) return undefined
+
+    explain(explanation)
+    return buildAddBond(verified, producerId, missing)
   })
 }
 
@@ -95,11 +105,14 @@ async function assertOwner({ read }: Chain, producerId: ProducerId, expected: st
   throw new AppError('OTHER_PRODUCER', message, { producerId, owner })
 }
 
-async function readShortfall({ read, deployment }: Chain, producerId: ProducerId): Promise<bigint> {
+async function readShortfall({ read, deployment }: Chain, producerId: ProducerId) {
   const producer = await read('producers', 'producer', producerId)
   if (producer.leftAt !== 0n)
     throw new AppError('REFUSED', `producer ${producerId} has left: nothing can be added to its bond`)
 
   const held = await read('stakingPool', 'getPooledEthByShares', producer.shares)
-  return computeBondShortfall(producer, { held, full: deployment.parameters.bond })
+  const { parameters } = deployment
+  const missing = computeBondShortfall(producer, { held, full: parameters.bond })
+  const explanation = explainTopUp(parameters, { missing, penalties: producer.penalties }, { ether: formatEth })
+  return { missing, explanation }
 }

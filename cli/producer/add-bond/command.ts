@@ -39,7 +39,7 @@ export function addBondCommand(): Command {
       'Tops up a bond by the missing amount, or by the producer’s own penalties if they are higher.',
       '',
       'Rewards do not offset penalties. While its own penalties exceed half a bond, a producer cannot check in,',
-      'and so is not drawn into new clusters. A loss shared by all bonds does not count.',
+      'and so is not drawn into new clusters. Otherwise a top-up is optional. A loss shared by all bonds does not count.',
       '',
       'The owner’s wallet pays, unless you pass another with --key-file. Either way, the bond belongs to the owner.',
     ],
@@ -74,7 +74,7 @@ export function addBondCommand(): Command {
     const request = { rpcUrl, registry, producer, owner, maxGasPrice: flags.maxGasPrice, testChain: flags.testChain }
 
     if (flags.print) {
-      const transaction = await buildAddBondTransaction(request)
+      const transaction = await buildAddBondTransaction(request, console.error)
       return print({
         // A transaction is always printed as JSON.
         json: flags.json ?? transaction !== undefined,

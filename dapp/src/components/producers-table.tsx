@@ -24,8 +24,9 @@ function describeProducer(producer: BondedProducer | undefined) {
 
   // A check-in after a gap counts for draws from the next second on.
   const obstacle = findDrawObstacle(network, producer, time + 1)
+  const status = obstacle === undefined ? 'Can be drawn' : OBSTACLES[obstacle]
   return {
-    status: obstacle === undefined ? 'Can be drawn' : OBSTACLES[obstacle],
+    status: store.overview.value?.isWoundDown === true && obstacle !== 'left' ? 'Has not left' : status,
     checkIn: producer.checkedIn === undefined ? 'never' : `${formatRoughDuration(time - producer.checkedIn)} ago`,
     bond: formatFixed(producer.bond, 4),
   }

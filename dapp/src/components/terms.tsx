@@ -21,7 +21,7 @@ const ADVICE: Readonly<Record<DrawObstacle, string>> = {
 export function DrawStatus({ producer, isOwn }: { readonly producer: ProducerRecord; readonly isOwn: boolean }) {
   const network = store.network.value
   const overview = store.overview.value
-  if (network === undefined || overview === undefined) return null
+  if (network === undefined || overview === undefined || overview.isWoundDown) return null
 
   const { checkedIn, eligible } = producer
   // A check-in after a gap counts for draws from the next second on.
@@ -53,7 +53,11 @@ export function Seats({ producer, seats }: { readonly producer: ProducerRecord; 
   if (seats.length === 0) {
     return (
       <p class="note">
-        It has no seat{producer.left === undefined && ' now. It can be drawn when a pool is created or a term ends'}.
+        It has no seat
+        {producer.left === undefined &&
+          store.overview.value?.isWoundDown !== true &&
+          ' now. It can be drawn when a pool is created or a term ends'}
+        .
       </p>
     )
   }

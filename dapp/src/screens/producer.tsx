@@ -3,7 +3,7 @@ import { getAddress } from 'ethers'
 import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
 import { readEach } from '#client/network.ts'
 import { getStanding, type Pool } from '#client/network-state.ts'
-import { END_DATE_NOTICE } from '#client/notices.ts'
+import { END_DATE_NOTICE, explainTopUp } from '#client/notices.ts'
 import { type BondedProducer, getSeats } from '#client/pool-lifecycle.ts'
 import {
   computeMissingBond,
@@ -22,6 +22,7 @@ import { ConnectFirst } from '../components/connect-first.tsx'
 import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
 import { DocumentLink } from '../components/links.tsx'
+import { TEXT_STYLE } from '../components/preview.tsx'
 import { ProducerOverview } from '../components/producer-overview.tsx'
 import { Recipient } from '../components/recipient.tsx'
 import { DrawStatus, PaidTerms, Penalties, Seats } from '../components/terms.tsx'
@@ -164,6 +165,7 @@ function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: 
             >
               Top up with {formatAmount(missing)} ETH
             </Action>
+            <p class="note">{explainTopUp(network, { missing, penalties: producer.penalties }, TEXT_STYLE)}</p>
             <Recipient address={network.addresses.producers} />
             <p class="note">{END_DATE_NOTICE[1]}</p>
           </>

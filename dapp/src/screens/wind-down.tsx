@@ -62,7 +62,7 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
   )
 }
 
-/** The only screen for stakers when the network is wound down. */
+/** Replaces the screens that stake and withdraw when the network is wound down. */
 export function WindDown() {
   const entitlements = useChainRead(async ({ addresses }, view, overview): Promise<Entitlements | undefined> => {
     if (store.account.value === undefined) return undefined
@@ -83,7 +83,7 @@ export function WindDown() {
   const account = store.account.value
   return (
     <>
-      <section class="hero">
+      <section class="hero" data-warning="WOUND_DOWN">
         <h1>This network is wound down</h1>
         <p>
           Its balances went unproven for too long, or a request was not paid in time. Everyone redeems their share of

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { makeError, parseEther } from 'ethers'
 import type { Network } from '#client/network.ts'
-import { getStalePriceWarning } from '#client/notices.ts'
 import type { Overview } from '#client/queries.ts'
 import { checkDeposit, checkWithdrawal, explainError } from '#client/refusals.ts'
 import { partialMock } from '#test/support/mock.ts'
@@ -22,7 +21,7 @@ it('checkDeposit explains why a deposit would revert', () => {
   assert.match(reason('1', { isStale: true }) ?? '', /^The price is stale/)
   // `maxDeposit` is 0 during a slashing pause, but the pause is the reason to show.
   assert.match(reason('1', { isSlashingPaused: true, maxDeposit: 0n }) ?? '', /^A slashing pause is active.*for months/)
-  assert.match(reason('1', { isWoundDown: true }) ?? '', /^This network has ended/)
+  assert.match(reason('1', { isWoundDown: true }) ?? '', /^This network is wound down/)
 })
 
 it('checkWithdrawal compares the minimum with the amount after the exit fee, as the contract does', () => {
@@ -67,13 +66,4 @@ it('explainError returns a wallet’s own message, without the wrapping of ether
   for (const empty of [undefined, null, {}, { message: { a: 1 } }, 7])
     assert.match(explainError(empty), /^An unknown error/)
   assert.equal(explainError(new Error('x'.repeat(10_000))).length, 200)
-})
-
-it('getStalePriceWarning warns while the price is stale, unless the network is wound down', () => {
-  assert.match(
-    getStalePriceWarning({ isStale: true, isWoundDown: false }) ?? '',
-    /bonds will no longer absorb.*"openpools prove-balances"/,
-  )
-  assert.equal(getStalePriceWarning({ isStale: false, isWoundDown: false }), undefined)
-  assert.equal(getStalePriceWarning({ isStale: true, isWoundDown: true }), undefined)
 })

@@ -195,7 +195,7 @@ describe('getWithdrawalNotices', () => {
 
   it('names a slashing pause without an estimate', async () => {
     const notices = await getNotices('10', createOverview('0', { isSlashingPaused: true }))
-    assert.match(notices.Wait ?? '', /^A slashing pause is active/)
+    assert.match(notices.Wait ?? '', /until the slashing pause ends/)
   })
 
   it('announces several waves only if 1,024 full pools cannot pay the open requests', async () => {
@@ -206,6 +206,6 @@ describe('getWithdrawalNotices', () => {
 
   it('gives no date during a slashing pause, even if the ETH is there', async () => {
     const notices = await getNotices('1', createOverview('100', { isSlashingPaused: true }), createView([{}], '100'))
-    assert.match(notices.Wait ?? '', /^A slashing pause is active.*months\. No request is paid until then\.$/)
+    assert.match(notices.Wait ?? '', /^No request is paid until the slashing pause ends.*months\.$/)
   })
 })

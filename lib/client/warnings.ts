@@ -1,0 +1,62 @@
+// The bad states of a network that a staker must hear about. The page shows them above every screen, and the commands
+// next to their figures, so that no one reads of rewards without them.
+
+import { formatRoughDuration, formatTime } from '#common/text.ts'
+import { findEarningsGap, findLatestLoss, type PricePoint } from './history.ts'
+import type { Network } from './network.ts'
+import { SLASHING_PAUSE_NOTICE } from './notices.ts'
+import type { Overview } from './queries.ts'
+
+export type WarningFacts = {
+  readonly network: Pick<Network, 'balanceProofInterval'>
+  readonly overview: Pick<Overview, 'time' | 'isWoundDown' | 'isSlashingPaused' | 'isStale'>
+  /** The result of `getPriceHistory`. */
+  readonly history: readonly PricePoint[]
+}
+
+/** A loss is shown for as long as it is part of the page's APR. */
+const LOSS_SECONDS = 30 * 86_400
+
+/** Each function returns the text of its warning, if that applies. */
+export const WARNINGS = {
+  WOUND_DOWN: ({ overview }) =>
+    overview.isWoundDown &&
+    'This network is wound down. It no longer pays rewards or withdrawal requests. Redeem your share of its ETH on the staking page, or with "openpools rescue all".',
+
+  SLASHING_PAUSE: ({ overview }) =>
+    overview.isSlashingPaused &&
+    `${SLASHING_PAUSE_NOTICE} Balances may still fall. In the meantime, no one can stake, no withdrawal is paid, and no bond can be withdrawn.`,
+
+  RECENT_LOSS({ overview, history }) {
+    const loss = findLatestLoss(history)
+    if (loss === undefined || overview.time - loss.time > LOSS_SECONDS) return false
+
+    const date = formatTime(loss.time * 1_000).slice(0, 10)
+    const percent = Number((loss.fraction * 100).toPrecision(3))
+    return `bETH lost ${percent}% of its value on ${date}, because a loss exceeded the reserve and the producers’ bonds. Withdrawal requests that were waiting bore that loss too.`
+  },
+
+  STALE_PRICE: ({ overview }) =>
+    overview.isStale &&
+    !overview.isWoundDown &&
+    'The balances have gone unproven for too long. If this continues, anyone can end the network, and the producers’ bonds will no longer absorb an unproven loss first. Prove them now: "openpools prove-balances".',
+
+  // The contracts keep taking deposits when their validators are gone, as after a fork that replaces BLS signatures.
+  STOPPED_EARNING({ network, overview, history }) {
+    const seconds = overview.isWoundDown ? undefined : findEarningsGap(network, history)
+    return (
+      seconds !== undefined &&
+      `This network has stopped earning: bETH has gained almost nothing for ${formatRoughDuration(seconds)} or more. Its validators may have exited permanently. A deposit may then earn nothing, and withdrawing it can take months.`
+    )
+  },
+} as const satisfies Readonly<Record<string, (facts: WarningFacts) => string | false>>
+
+export type WarningCode = keyof typeof WARNINGS
+export type Warning = { readonly code: WarningCode; readonly text: string }
+
+/** Returns the warnings that apply to a network, the gravest first. A healthy network has none. */
+export const listWarnings = (facts: WarningFacts): readonly Warning[] =>
+  (Object.keys(WARNINGS) as WarningCode[]).flatMap((code) => {
+    const text = WARNINGS[code](facts)
+    return text === false ? [] : { code, text }
+  })

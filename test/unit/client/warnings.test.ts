@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { PricePoint } from '#client/history.ts'
+import { listWarnings, type WarningCode, type WarningFacts } from '#client/warnings.ts'
+
+const DAY = 86_400
+const SHARES = 10n ** 21n
+
+/** Returns a price history with one balance proof a day. Each number is the APR of one day, in percent. */
+function createHistory(rates: readonly number[]): readonly PricePoint[] {
+  let totalAssets = SHARES
+  return [0, ...rates].map((rate, day) => {
+    totalAssets += BigInt(Math.round((Number(totalAssets) * rate) / 100 / 365))
+    return { time: day * DAY, totalAssets, totalShares: SHARES }
+  })
+}
+
+function findWarning(code: WarningCode, rates: readonly number[], change: Partial<WarningFacts['overview']> = {}) {
+  const overview = { time: rates.length * DAY, isWoundDown: false, isSlashingPaused: false, isStale: false, ...change }
+  const warnings = listWarnings({ network: { balanceProofInterval: DAY }, overview, history: createHistory(rates) })
+  return warnings.find((warning) => warning.code === code)?.text
+}
+
+const getWarning = (rates: readonly number[], isWoundDown = false) =>
+  findWarning('STOPPED_EARNING', rates, { isWoundDown })
+
+describe('the warning about a stale price', () => {
+  it('says what is at stake, and which command helps', () => {
+    assert.match(
+      findWarning('STALE_PRICE', [], { isStale: true }) ?? '',
+      /bonds will no longer absorb.*"openpools prove-balances"/,
+    )
+  })
+
+  it('is absent while the price is current', () => assert.equal(findWarning('STALE_PRICE', []), undefined))
+
+  it('is absent after the wind-down', () => {
+    assert.equal(findWarning('STALE_PRICE', [], { isStale: true, isWoundDown: true }), undefined)
+  })
+})
+
+describe('the warning about a loss', () => {
+  const tenPercentLoss = -3_650
+  const calmDays = (count: number) => Array<number>(count).fill(2)
+
+  it('names the size and the date of the latest loss', () => {
+    assert.match(findWarning('RECENT_LOSS', [-365, 2, tenPercentLoss, 2]) ?? '', /lost 10% .* 1970-01-04/)
+  })
+
+  it('lasts for 30 days', () =>
+    assert.notEqual(findWarning('RECENT_LOSS', [tenPercentLoss, ...calmDays(30)]), undefined))
+
+  it('ends after 30 days', () => assert.equal(findWarning('RECENT_LOSS', [tenPercentLoss, ...calmDays(31)]), undefined))
+
+  it('is absent while the price only stands still', () =>
+    assert.equal(findWarning('RECENT_LOSS', [2, 0, 0]), undefined))
+})
+
+describe('the warning that a network has stopped earning', () => {
+  for (const [history, rates] of Object.entries({
+    'no reward for four days': [2, 2, 0, 0, 0, 0],
+    'no reward for a year': [2, ...Array<number>(365).fill(0)],
+    'only a few exit fees': [2, 0, 0.2, 0, 0],
+    'only losses': [2, -1, -1, -1, -1],
+  })) {
+    it(`warns after ${history}`, () => assert.match(getWarning(rates) ?? '', /stopped earning.* 4 days/))
+  }
+
+  for (const [history, rates] of Object.entries({
+    'a single balance proof': [],
+    'months in the entry queue': Array<number>(60).fill(0),
+    'the first small rewards': [0, 0, 0, 0, 0, 0.01],
+    'no reward for three days': [2, 2, 0, 0, 0],
+    'one large loss among rewards': [2, 2, 2, -500, 2, 2],
+    'new rewards after a gap': [2, 0, 0, 0, 0, 0, 2],
+  })) {
+    it(`does not warn after ${history}`, () => assert.equal(getWarning(rates), undefined))
+  }
+
+  it('does not warn after the wind-down, which ends deposits', () => {
+    assert.equal(getWarning([2, 0, 0, 0, 0], true), undefined)
+  })
+})
