@@ -12,8 +12,9 @@ import { PublicNodeConsent, PublicNodeNotice } from '../components/public-node.t
 import { TableHead } from '../components/table-head.tsx'
 import { downloadFile } from '../download.ts'
 import { formatAmount, formatDate, formatDateTime, formatFixed, NO_LOGS_MESSAGE, shortenAddress } from '../format.ts'
+import { getRequestLosses } from '../request-losses.ts'
 import { type Account, publicHistory, store, useChainRead } from '../state.ts'
-import { createTaxFile, getClaims } from '../tax-file.ts'
+import { createTaxFile, getPayments } from '../tax-file.ts'
 
 const DAY = 86_400
 /** The smallest reward that the table and the chart show, in wei. The CSV file has all of them. */
@@ -51,19 +52,26 @@ function CumulativeChart({ gains }: { readonly gains: Gains }) {
   )
 }
 
-/** An account's gains, and the network whose node has served their logs. */
-type History = { readonly source: Network; readonly address: string; readonly gains: Gains }
+type History = {
+  /** The network whose node has served the logs. */
+  readonly source: Network
+  readonly address: string
+  readonly gains: Gains
+  /** Wei that the account's withdrawal requests lost while they waited. `gains` leaves them out. */
+  readonly requestLosses: bigint
+}
 
 async function downloadTaxFile({ source, address, gains }: History): Promise<void> {
   const view = store.view.value
-  if (view === undefined) return
+  const overview = store.overview.value
+  if (view === undefined || overview === undefined) return
 
-  const claims = await getClaims(source, view, address)
-  downloadFile('open-pools-history.csv', 'text/csv', createTaxFile(gains, claims))
+  const payments = await getPayments(source, view, { address, gains, isWoundDown: overview.isWoundDown })
+  downloadFile('open-pools-history.csv', 'text/csv', createTaxFile(source, gains, payments))
 }
 
 function RewardHistory({ heading, ...history }: History & { readonly heading: string }) {
-  const { gains } = history
+  const { gains, requestLosses } = history
   const showsAll = useSignal(false)
   const failure = useSignal('')
 
@@ -76,7 +84,7 @@ function RewardHistory({ heading, ...history }: History & { readonly heading: st
   }
 
   const exitFees = gains.reduce((sum, { exitFee }) => sum + exitFee, 0n)
-  const earned = gains.reduce((sum, { gain }) => sum + gain, -exitFees)
+  const earned = gains.reduce((sum, { gain }) => sum + gain, -exitFees - requestLosses)
   const rows = gains.filter(({ gain }) => gain >= MIN_VISIBLE_GAIN || gain <= -MIN_VISIBLE_GAIN).reverse()
   return (
     <>
@@ -89,6 +97,15 @@ function RewardHistory({ heading, ...history }: History & { readonly heading: st
           since {formatDate(gains[0]?.time ?? 0)}, after all fees but gas
           {exitFees > 0n && `, with ${formatAmount(exitFees, 6)} ETH of exit fees deducted`}
         </p>
+        {requestLosses >= MIN_VISIBLE_GAIN && (
+          <p>That includes a loss of {formatAmount(requestLosses, 6)} ETH on withdrawal requests while they waited.</p>
+        )}
+        {store.overview.value?.isWoundDown === true && (
+          <p>
+            This figure ends at the wind-down. Redemptions can pay more or less than the last balance, and the CSV file
+            lists them.
+          </p>
+        )}
       </section>
       <section class="card">
         {rows.length === 0 && (
@@ -154,11 +171,15 @@ function AccountRewards({ address, hasAgreed, onAgree }: Props) {
       address === undefined ? store.account.value : { ...(await getPosition(network, view, address)), address }
     if (account === undefined) return undefined
 
+    const readEarnings = async () => {
+      const movements = await getCachedMovements(source, view, account)
+      const requestLosses = await getRequestLosses(source, view, { ...account, movements }, { overview, history })
+      return { gains: computeGains(history, movements, overview), requestLosses }
+    }
+
     // Many wallets' nodes have no old logs. That must not raise an error for the whole page.
-    const gains = await getCachedMovements(source, view, account)
-      .then((movements) => computeGains(history, movements, overview))
-      .catch(() => undefined)
-    return { source, address: account.address, gains }
+    const earnings = await readEarnings().catch(() => ({ gains: undefined, requestLosses: 0n }))
+    return { source, address: account.address, ...earnings }
   })
 
   if (result?.gains !== undefined && result.gains.length > 0) {

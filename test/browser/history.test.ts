@@ -1,0 +1,184 @@
+// What Rewards and its CSV file tell an account about losses, pay and a wind-down.
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
+import { after, before, beforeEach, describe, it } from 'node:test'
+import { formatEther } from 'ethers'
+import { ETH } from '#test/support/browser/active-network.ts'
+import { CHROMIUM } from '#test/support/browser/browser.ts'
+import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
+import { downloadTaxFile } from '#test/support/browser/tax-file.ts'
+import { openVisit, type Visit } from '#test/support/browser/visit.ts'
+import { bookLargeLoss, windDown } from '#test/support/network/bad-days.ts'
+import { SMALL } from '#test/support/network/network.ts'
+
+describe('an account’s history', {
+  skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
+}, () => {
+  let chain: ServedNetwork
+  let visit: Visit
+  let alice: Awaited<ReturnType<ServedNetwork['as']>>
+  let restore: () => Promise<void>
+
+  before(async () => {
+    chain = await serveNetwork({ parameters: SMALL })
+
+    const user = await chain.createUser(20n * ETH)
+    alice = await chain.as(user.address)
+    await chain.stake(10n * ETH, alice)
+    await chain.advance({ days: 30 })
+    restore = await chain.save()
+    visit = await openVisit({ ...chain, registry: chain.addresses.registry, user })
+    await visit.page.close()
+  })
+  beforeEach(() => restore())
+  after(async () => {
+    await visit?.close()
+    chain?.close()
+  })
+
+  /** Returns the ETH that Alice has earned according to the page, and the rows of her file. */
+  async function readRewards() {
+    const tab = await visit.tab()
+    await tab.to(`rewards/${alice.address}`)
+    await tab.waitForText('has earned')
+
+    const headline = (await tab.page.locator('.growing').textContent()) ?? ''
+    const earned = Number.parseFloat(headline.replace('−', '-'))
+    const rows = await downloadTaxFile(tab.page)
+    await tab.page.close()
+    return { earned, rows }
+  }
+
+  it('keeps its rows after a wind-down', async () => {
+    const requestId = await chain.request(undefined, alice)
+    await chain.advance({ days: 2 })
+    await chain.withdrawalQueue.connect(alice).claimWithdrawal(requestId)
+
+    const before = await readRewards()
+    await windDown(chain)
+
+    assert.deepEqual(await readRewards(), before)
+  })
+
+  it('lists a redemption, and each payment for it', async () => {
+    await windDown(chain)
+
+    const firstAmount = await chain.windDown.redeemable(alice)
+    const first = await chain.windDown.connect(alice).redeem()
+    await chain.addRewards(ETH)
+
+    const secondAmount = await chain.windDown.redeemable(alice)
+    const second = await chain.windDown.connect(alice).redeem()
+
+    const { rows } = await readRewards()
+    assert.partialDeepStrictEqual(
+      rows.filter(({ type }) => type?.startsWith('wind-down')),
+      [
+        { type: 'wind-down redemption', transaction: first.hash },
+        { type: 'wind-down payment', transaction: first.hash, claimed: firstAmount },
+        { type: 'wind-down payment', transaction: second.hash, claimed: secondAmount },
+      ],
+    )
+  })
+
+  for (const [situation, amount] of [
+    ['that was paid in full', ETH],
+    ['that is still waiting', 10n * ETH],
+  ] as const) {
+    it(`counts the loss of a request ${situation}`, async () => {
+      // The validator holds all other ETH, so only the first 5 ETH of requests can be paid.
+      await chain.request(5n * ETH)
+
+      const requestId = await chain.request(amount, alice)
+      await bookLargeLoss(chain, 1)
+
+      const { isPaid, claimable, shares } = await chain.withdrawalQueue.request(requestId)
+      const unpaid = await chain.stakingPool.getPooledEthByShares(shares)
+      const owned = (await chain.stakingPool.balanceOf(alice)) + claimable + unpaid
+      const expected = Number(formatEther(owned - 10n * ETH))
+      assert.equal(isPaid, amount === ETH)
+      assert.ok(expected < -0.5, `the loss is ${expected} ETH`)
+
+      const { earned } = await readRewards()
+      assert.ok(
+        Math.abs(earned - expected) < 0.005,
+        `expected ${expected} ETH, but for the exit fee, and got ${earned}`,
+      )
+    })
+  }
+
+  /** Makes Alice the owner of a member of pool 1. Returns its id. */
+  async function takeOverMember(): Promise<bigint> {
+    const [id = 0n] = (await chain.clusters.getTerm(1)).members
+    await chain.producers.connect(await chain.as((await chain.producers.producer(id)).owner)).proposeOwner(id, alice)
+    await chain.producers.connect(alice).acceptOwner(id)
+    return id
+  }
+
+  /** For each type of row: the contract's source that pays, and how to be paid by it. */
+  const PAYMENTS: Readonly<Record<string, readonly [source: string, pay: () => Promise<{ hash: string }>]>> = {
+    'producer pay': [
+      'Payroll.sol',
+      async () => {
+        const id = await takeOverMember()
+        await chain.advance({ days: 27 })
+        await chain.rotate(1)
+        return chain.payroll.connect(alice).claimPay(id)
+      },
+    ],
+    'upkeep pay': [
+      'Payroll.sol',
+      async () => {
+        await chain.wait({ days: 2 })
+        await chain.proveBalances(alice)
+
+        const { snapshotIds } = await chain.payroll.claimableUpkeep(alice, 64)
+        return chain.payroll.connect(alice).claimUpkeep([...snapshotIds])
+      },
+    ],
+    'bond withdrawal': [
+      'Producers.sol',
+      async () => {
+        const id = await takeOverMember()
+        await windDown(chain)
+        return chain.producers.withdrawBond(id)
+      },
+    ],
+    'dispute reward': [
+      'Bonds.sol',
+      async () =>
+        chain.producers.connect(await chain.as(chain.addresses.dkgDisputes)).penalizeReported(1, ETH, 0, alice),
+    ],
+    'CDT earnings': [
+      'CdtStaking.sol',
+      async () => {
+        await chain.giveCdt(alice.address, ETH)
+        await chain.cdt.connect(alice).approve(chain.addresses.cdtStaking, ETH)
+        await chain.cdtStaking.connect(alice).lock(ETH)
+        await chain.advance({ days: 14 })
+        return chain.cdtStaking.connect(alice).claim(1)
+      },
+    ],
+  }
+
+  it('has a case for each contract that pays in bETH', () => {
+    const payers = globSync('contracts/**/*.sol').filter((path) =>
+      readFileSync(path, 'utf8').includes('.transferShares('),
+    )
+
+    // The wrapper only gives back the bETH of its holders.
+    const sources = ['WrappedBondEther.sol', ...Object.values(PAYMENTS).map(([source]) => source)]
+    assert.deepEqual(new Set(payers.map((path) => basename(path))), new Set(sources))
+  })
+
+  for (const [type, [, pay]] of Object.entries(PAYMENTS)) {
+    it(`names a payment "${type}"`, async () => {
+      const { hash } = await pay()
+
+      const { rows } = await readRewards()
+
+      assert.equal(rows.find(({ transaction }) => transaction === hash)?.type, type)
+    })
+  }
+})
