@@ -23,7 +23,7 @@ const LAPTOP = { width: 1366, height: 768 }
 const PHONE = { width: 390, height: 664 }
 const UNSUPPORTED = { code: 4200, message: 'Unsupported method' }
 
-/** Each test has a user and a tab of its own, on a network with ten days of balance proofs. */
+/** Each test has a user and a tab of its own, on a network with 35 days of balance proofs. */
 describe('the page', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
 }, () => {
@@ -33,7 +33,7 @@ describe('the page', {
 
   before(async () => {
     chain = await serveNetwork({ parameters: SMALL })
-    for (let day = 0; day < 10; day++) await chain.advance({ days: 1 })
+    for (let day = 0; day < 35; day += 5) await chain.advance({ days: 5 })
     visit = await openVisit({ ...chain, registry: chain.addresses.registry, user: await chain.createUser(ETH) })
     await visit.page.close()
   })
@@ -73,15 +73,15 @@ describe('the page', {
   const getPreviewRows = (page: Page) => page.locator('.preview dt:visible').allTextContents()
 
   describe('on a laptop', () => {
-    it('shows the form, what is different, and one APR of 7 days without scrolling', async () => {
+    it('shows the form, what is different, and one APR of 30 days without scrolling', async () => {
       const tab = await createTab()
       await tab.to('stake')
 
       const history = await getPriceHistory(
         await getLatestView(await openNetwork(chain.provider, chain.addresses.registry)),
       )
-      const apr = formatPercent(computeNetRate(history, 7)?.yearly ?? 0)
-      await assertOnFirstScreen(tab.page.getByText(`APR${apr}last 7 days, after fees`))
+      const apr = formatPercent(computeNetRate(history, 30)?.yearly ?? 0)
+      await assertOnFirstScreen(tab.page.getByText(`APR${apr}last 30 days, after fees`))
 
       for (const text of [
         'Liquid staking on distributed validators',

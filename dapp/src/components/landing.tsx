@@ -13,8 +13,11 @@ import { LiveBalance } from './live-balance.tsx'
 import { Notices } from './notices.tsx'
 
 const DAY = 86_400
-/** The APR is averaged over this many days, or over the network's whole history if that is shorter. */
-const APR_DAYS = 7
+/**
+ * The APR is averaged over this many days, or over the network's whole history if that is shorter. Over a week,
+ * uneven gaps between balance proofs would show a steady 2.44% as anything from 2.09 to 2.84%.
+ */
+const APR_DAYS = 30
 /** Wei of bETH that are too few to show. Rounding leaves them behind when a whole balance is wrapped. */
 const DUST = 10n ** 12n
 
