@@ -39,6 +39,7 @@ export function leaveCommand(): Command {
       '',
       'The command shows when the bond unlocks: 77 days later on mainnet. Until it is withdrawn, the bond still bears losses and penalties.',
       '"--take-bond" then pays it to the owner as bETH, including its rewards. "openpools withdraw" turns that into ETH.',
+      'After the last seat has ended, collect what is left on the operator key: see "Leave" in docs/producers.md.',
       '',
       'It is safe to run the command again: completed steps are skipped.',
     ],

@@ -18,6 +18,7 @@ export function formatExitStatus(exitStatus: ExitStatus): readonly string[] {
   if (status === 'gone')
     return [
       `Producer ${producerId} has left, and its owner ${owner} has the bond. Its operator can be stopped when "openpools status" says so.`,
+      'Then collect the ETH and bETH on its operator key. See "Leave" in docs/producers.md.',
     ]
   return [
     `Producer ${producerId} is ${status}. Its bond is ${formatEth(bond)}.`,

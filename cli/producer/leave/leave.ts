@@ -113,7 +113,10 @@ export async function leave(
       ? [`Withdraw the bond of producer ${producerId}, ${formatEth(bond)} as bETH, to its owner ${owner}.`]
       : [
           `Producer ${producerId} leaves. This is final. It still finishes its current terms.`,
-          `Its bond of ${formatEth(bond)} unlocks on ${formatTime(bondUnlocksAt)}. Until it is withdrawn, it bears losses and penalties.`,
+          // Only a wind-down unlocks the bond of a producer that has not left.
+          refusal === null
+            ? `The network is wound down, so its bond of ${formatEth(bond)} is unlocked. "--take-bond" leaves and withdraws it in one step.`
+            : `Its bond of ${formatEth(bond)} unlocks on ${formatTime(bondUnlocksAt)}. Until it is withdrawn, it bears losses and penalties.`,
         ]
     // Ask for approval before the wait: nobody will be at the terminal when it ends weeks later.
     const isDeferred = wait && request.withdrawBond && files !== undefined && status === 'leaving' && refusal !== null

@@ -30,6 +30,13 @@ it('formatExitStatus shows when the bond unlocks, before and after leaving', () 
 it('formatExitStatus does not say that the operator can stop once the bond is withdrawn: it may still have seats', () => {
   assert.match(
     formatExitStatus({ ...LEAVING, status: 'gone' }).join(' '),
-    /can be stopped when "openpools status" says so\.$/,
+    /can be stopped when "openpools status" says so\./,
+  )
+})
+
+it('formatExitStatus points to the funds on the operator key once the bond is withdrawn', () => {
+  assert.match(
+    formatExitStatus({ ...LEAVING, status: 'gone' }).join(' '),
+    /operator key\. See "Leave" in docs\/producers\.md/,
   )
 })

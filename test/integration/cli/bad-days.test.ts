@@ -1,0 +1,116 @@
+// What the commands do when money is late, lost or left behind.
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, beforeEach, describe, it } from 'node:test'
+import { promisify } from 'node:util'
+import { Wallet } from 'ethers'
+import { readPublicKeys } from '#operator/signer/open.ts'
+import { ETH } from '#test/support/browser/active-network.ts'
+import { serveNetwork } from '#test/support/browser/network.ts'
+import { createCommandCases } from '#test/support/command-cases.ts'
+import { memoryFolder } from '#test/support/memory-folder.ts'
+import { windDown } from '#test/support/network/bad-days.ts'
+import { finalizeRequests, move } from '#test/support/network/fixtures.ts'
+import { SMALL } from '#test/support/network/network.ts'
+
+const chain = await serveNetwork({ parameters: SMALL })
+const folder = memoryFolder('open-pools-bad-days-')
+const { createUser, init } = createCommandCases(chain, { ...chain, beaconUrl: '', folder })
+const user = await createUser()
+const staker = await chain.as(user.address)
+await chain.stakingPool.connect(chain.staker).transfer(staker, 30n * ETH)
+
+beforeEach(await chain.save())
+after(() => {
+  chain.close()
+  rmSync(folder, { recursive: true })
+})
+
+describe('claim', () => {
+  it('says how much is still waiting after a partial payment', async () => {
+    const requestId = await chain.request(30n * ETH, staker)
+    await chain.stake(3n * ETH)
+    await finalizeRequests(chain)
+
+    const { claimable, value } = await chain.withdrawalQueue.request(requestId)
+    assert.ok(claimable > 0n && value > 20n * ETH, 'the request is paid only in part')
+
+    const { amount, waiting } = JSON.parse((await user.succeed('claim --wait --json')).stdout)
+
+    assert.deepEqual({ amount, waiting }, { amount: String(claimable), waiting: String(value) })
+  })
+
+  it('does not wait for a request that a wind-down has made unpayable', async () => {
+    await chain.request(30n * ETH, staker)
+    await windDown(chain)
+
+    const { status, stderr } = await user.run('claim --wait --yes')
+
+    assert.equal(status, 1)
+    assert.match(stderr, /openpools rescue all/)
+  })
+})
+
+describe('add-bond', () => {
+  const penalize = async (wei: bigint) =>
+    chain.producers.connect(await chain.as(chain.addresses.pools)).penalize([1], wei, 2)
+
+  for (const flag of ['--yes', '--print']) {
+    it(`separates the own penalty from shared losses with ${flag}`, async () => {
+      await penalize(ETH / 10n)
+      await move(chain, 1, -12n * ETH)
+      await chain.proveBalances()
+
+      const { stderr } = await user.run(`add-bond --producer 1 ${flag}`)
+
+      assert.match(
+        stderr,
+        /0\.1 ETH pays the producer’s own penalties, and 1\.9\d* ETH replaces losses.*No top-up is required/,
+      )
+    })
+  }
+
+  it('says that a top-up is required if the penalties exceed half a bond', async () => {
+    await penalize((21n * ETH) / 10n)
+
+    const { stderr } = await user.succeed('add-bond --producer 1')
+
+    assert.match(stderr, /2\.1 ETH pays the producer’s own penalties, and 0 ETH replaces losses.*A top-up is required/)
+  })
+})
+
+describe('the producer guide’s script for leaving', () => {
+  const commands = /```sh\ncd \/opt\/openpools\/current\n(.*?)```/s.exec(readFileSync('docs/producers.md', 'utf8'))?.[1]
+
+  for (const [situation, prepare] of [
+    ['in a running network', async () => {}],
+    ['after a wind-down', () => windDown(chain)],
+  ] as const) {
+    it(`sends the operator key’s bETH and ETH to the owner ${situation}`, async () => {
+      const producer = await createUser()
+      await init(producer, 1)
+
+      const dataDir = join(producer.path, '.openpools')
+      const operator = readPublicKeys(dataDir).operatorAddress
+      const owner = Wallet.createRandom().address
+      const upkeepShares = ETH / 20n
+      const gasBalance = ETH / 10n
+      await chain.networkHelpers.setBalance(operator, gasBalance)
+      await chain.stakingPool.connect(staker).transferShares(operator, upkeepShares)
+      await prepare()
+
+      const filledIn = (commands ?? assert.fail('the guide has no such script'))
+        .replace('sudo runtime/node', `'${process.execPath}'`)
+        .replace(
+          '/var/lib/openpools RPC_URL REGISTRY OWNER',
+          [dataDir, chain.rpcUrl, chain.addresses.registry, owner].join(' '),
+        )
+      await promisify(execFile)('sh', ['-c', filledIn])
+
+      assert.equal(await chain.stakingPool.sharesOf(owner), upkeepShares)
+      assert.ok((await chain.provider.getBalance(owner)) > (gasBalance * 99n) / 100n)
+    })
+  }
+})
