@@ -3,12 +3,15 @@ import '../support/chain/long-slashings-vector.ts'
 import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { SecretKey } from '@chainsafe/blst'
 import { interopSecretKey } from '@lodestar/state-transition'
 import { JsonRpcProvider, NonceManager, parseEther } from 'ethers'
 import { BINDINGS } from '#deploy/plan.ts'
 import { recoverPoolKey, slashProposer } from '#devnet/collusion.ts'
+import { type FindingCode, isLogged } from '#operator/app/health/findings.ts'
 import { at } from '../support/at.ts'
 import { connectDeployer } from '../support/contracts/deployer.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
@@ -58,6 +61,30 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     return (await accounting.queryFilter(filter, 0))[0]?.args.slashedStake
   }
 
+  /** Waits until each operator reports exactly this bad news, and returns their statuses. */
+  const waitForNews = (expected: readonly FindingCode[]) =>
+    Promise.all(
+      cluster.parts.operators.map((operator) =>
+        cluster.eventually(async () => {
+          const status = await cluster.readStatus(operator)
+          const news = status?.findings.filter(isLogged).map(({ code }) => code)
+          // A proof is late for a moment whenever this machine is busy.
+          return String(news?.filter((code) => code !== 'BALANCE_PROOF_LATE')) === String(expected) ? status : undefined
+        }),
+      ),
+    )
+
+  /** Waits until each operator has logged a finding. Returns how often each has. */
+  const countLogLines = (code: FindingCode) =>
+    Promise.all(
+      cluster.parts.operators.map(({ dataDir }) =>
+        cluster.eventually(async () => {
+          const lines = readFileSync(join(dataDir, 'operator.log'), 'utf8').split('\n')
+          return lines.filter((line) => line.includes(code)).length || undefined
+        }),
+      ),
+    )
+
   const requestWithdrawal = async () =>
     (await contracts.queue.requestWithdrawal(parseEther('1'), { gasLimit: 1_000_000 })).wait()
   const isPaid = async (requestId: number) => (await contracts.queue.request(requestId)).isPaid
@@ -80,6 +107,11 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     await cluster.stop()
   })
 
+  it('has no bad news right after the launch', async () => {
+    for (const operator of cluster.parts.operators)
+      assert.deepEqual((await cluster.readStatus(operator))?.findings.filter(isLogged), [])
+  })
+
   it('reports an isolated slashing, proves the vector, and goes on paying requests', async () => {
     const { pools, accounting } = contracts
     const pool = { poolId: POOL, publicKey: await pools.publicKey(POOL), tweak: (await pools.keys(POOL)).tweak }
@@ -89,6 +121,11 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     await waitBeforePenalty('the payment', () => isPaid(1))
     assert.equal(await readProvenSlashings(), POOL_SIZE)
     assert.equal(await accounting.lastPausedAt(), 0n)
+  })
+
+  it('tells each member of the slashing and of its penalty', async () => {
+    for (const { producers } of await waitForNews(['POOL_SLASHED', 'BOND_PENALIZED']))
+      assert.ok(BigInt(producers[0]?.bond?.penalties ?? 0) > 0n)
   })
 
   it('pauses when a stranger is slashed too', async () => {
@@ -101,6 +138,13 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     assert.equal(await queue.finalize.staticCall(), 0n)
   })
 
+  it('tells each operator of the pause, and leaves it ready to check in', async () => {
+    for (const { ready, producers } of await waitForNews(['POOL_SLASHED', 'SLASHING_PAUSE', 'BOND_PENALIZED'])) {
+      assert.equal(ready, true)
+      assert.equal(producers[0]?.checkInObstacle, null)
+    }
+  })
+
   it('pays the waiting request only after the penalty, which the bonds bear', async () => {
     const { stakingPool, pools, queue } = contracts
     await cluster.eventually(async () => (await isPaid(2)) || undefined)
@@ -110,4 +154,12 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     assert.ok((await stakingPool.totalSupply()) < parseEther('50'))
     assert.ok((await queue.request(2)).claimable > parseEther('0.999'))
   })
+
+  it('tells each operator of the loss that its bond has shared, and no longer of the pause', async () => {
+    await waitForNews(['POOL_SLASHED', 'BOND_PENALIZED', 'BOND_SHARED_LOSS'])
+  })
+
+  for (const code of ['POOL_SLASHED', 'SLASHING_PAUSE', 'BOND_PENALIZED', 'BOND_SHARED_LOSS'] as const)
+    it(`has one line for ${code} in each operator’s log`, async () =>
+      assert.deepEqual(await countLogLines(code), [1, 1, 1, 1]))
 })
