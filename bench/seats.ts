@@ -6,7 +6,7 @@ import { oneCluster } from '#test/support/adapters/peers.ts'
 import { OperatorProcess } from '#test/support/processes/operator-process.ts'
 import { benchBeaconServer, benchChain, FIRST_MS, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
 import { createMockExecutionClient } from './seats/execution.ts'
-import { ADDRESSES } from './seats/names.ts'
+import { ADDRESSES, ORIGIN } from './seats/names.ts'
 import { createPools, OTHERS, OWN, operatorKeys, storeShares } from './seats/pools.ts'
 import { RECORDED_FROM_MS, record } from './seats/record.ts'
 import { openOtherNodes, replay } from './seats/replay.ts'
@@ -66,7 +66,7 @@ export async function benchSeats({
   const keys = await createKeys({ dataDir, passwordFile, count: OWN.length, lightKdf: true })
   await storeShares(pools, files)
   files.bind(1, ADDRESSES.registry)
-  await recordVerification(files, { chainId: '1', registry: ADDRESSES.registry })
+  await recordVerification(files, { chainId: '1', registry: ADDRESSES.registry, origin: ORIGIN })
 
   // The attestations of the last slot are in the next block.
   const untilMs = FIRST_MS + (slots + 1) * SLOT_MS

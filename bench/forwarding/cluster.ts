@@ -17,7 +17,7 @@ import { OperatorProcess } from '#test/support/processes/operator-process.ts'
 import { Random } from '#test/support/simulation/random.ts'
 import { type BenchChain, benchBeaconServer } from '../seats/beacon.ts'
 import { createMockExecutionClient } from '../seats/execution.ts'
-import { ADDRESSES } from '../seats/names.ts'
+import { ADDRESSES, ORIGIN } from '../seats/names.ts'
 import { type BenchPool, createBenchPool, getOtherOperatorKey, storeShares } from '../seats/pools.ts'
 import { sharedBeacon, startProducer, toDutyPools } from '../seats/record.ts'
 import { HOST, OperatorFiles } from '../support/operator.ts'
@@ -40,7 +40,7 @@ async function createMeasured(producer: ProducerId, pools: readonly BenchPool[])
   const keys = await createKeys({ dataDir: files.dataDir, passwordFile: files.passwordFile, count: 1, lightKdf: true })
   await storeShares(pools, files, [producer])
   files.bind(CHAIN_ID, ADDRESSES.registry)
-  await recordVerification(files, { chainId: String(CHAIN_ID), registry: ADDRESSES.registry })
+  await recordVerification(files, { chainId: String(CHAIN_ID), registry: ADDRESSES.registry, origin: ORIGIN })
 
   const isOpen = hasOpenPort(producer)
   return { files, isOpen, ...(await files.reserveAddress(keys, [producer], { isOpen })) }

@@ -1,13 +1,16 @@
-import { CONTRACTS } from '#client/contracts.ts'
 import type { ContractAddresses } from '#client/deployment.ts'
+import { deriveAddresses } from '#client/origin.ts'
 import type { Root } from '#common/ids.ts'
 import { toAddress, toRoot } from '#common/parse.ts'
 
 /** The number of the draw that completes each cluster. */
 export const DRAW_ID = 1
 
+/** An operator accepts its verification record only if the contracts' addresses follow from the origin in it. */
+export const ORIGIN = { creator: toAddress(`0x${'01'.repeat(20)}`), nonce: 0 }
+
 export const ADDRESSES = Object.fromEntries(
-  CONTRACTS.map((name, at) => [name, toAddress(`0x${(at + 1).toString(16).padStart(40, '0')}`)]),
+  Object.entries(deriveAddresses(ORIGIN)).map(([name, address]) => [name, toAddress(address)]),
 ) as ContractAddresses
 
 const ROOT_PREFIXES = {

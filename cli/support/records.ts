@@ -8,8 +8,9 @@ import type { VerificationRecord } from '#operator/signer/verification.ts'
  * @throws DeploymentError FALSE_ADDRESS if a record shows that the node lies.
  */
 export function checkRecords(records: readonly VerificationRecord[], reported: PinnedAddresses): boolean {
-  const valid = records.filter(({ origin, registry }) => origin === undefined || isOriginOf(origin, registry))
-  const [origin] = valid.flatMap((record) => record.origin ?? [])
-  if (origin !== undefined) assertAddresses(reported, deriveAddresses(origin))
-  return valid.length > 0
+  const valid = records.find(({ origin, registry }) => isOriginOf(origin, registry))
+  if (valid === undefined) return false
+
+  assertAddresses(reported, deriveAddresses(valid.origin))
+  return true
 }

@@ -11,13 +11,15 @@ import { readIfPresent, writeDurably } from './files.ts'
 
 export const VERIFICATION_FILE = 'verification.json'
 
-const recordFile = record(
-  { chainId: text(78, /^\d+$/), registry: hex<Address>(20), signature: hex<EcdsaSignature>(65) },
-  { origin: record({ creator: hex<Address>(20), nonce: integer(0) }) },
-)
+const recordFile = record({
+  chainId: text(78, /^\d+$/),
+  registry: hex<Address>(20),
+  origin: record({ creator: hex<Address>(20), nonce: integer(0) }),
+  signature: hex<EcdsaSignature>(65),
+})
 type SignedRecord = Infer<typeof recordFile>
 
-/** All addresses of the deployment follow from `origin` (lib/client/origin.ts). Records of version 0.4.0 lack it. */
+/** All addresses of the deployment follow from `origin` (lib/client/origin.ts). */
 export type VerificationRecord = Omit<SignedRecord, 'signature'>
 
 /** Names a deployment. `chainId` is decimal. */
@@ -28,17 +30,16 @@ export const isSameDeployment = (first: DeploymentId | undefined, second: Deploy
 
 /** The key's other signatures are of transactions and EIP-712 messages, and neither begins with a letter. */
 function computeDigest({ chainId, registry, origin }: VerificationRecord): Root {
-  const suffix = origin === undefined ? '' : ` ${origin.creator} ${origin.nonce}`
-  return toRoot(keccak256(Buffer.from(`Open Pools verified deployment ${chainId} ${registry}${suffix}`)))
+  const statement = `Open Pools verified deployment ${chainId} ${registry} ${origin.creator} ${origin.nonce}`
+  return toRoot(keccak256(Buffer.from(statement)))
 }
 
-/** Returns whether a stored record says all that a new one says, so that nothing has to be written. */
+/** Returns whether a stored record equals a new one, so that nothing has to be written. */
 export const isRecorded = (stored: VerificationRecord | undefined, wanted: VerificationRecord): boolean =>
-  stored !== undefined &&
-  (wanted.origin === undefined ? isSameDeployment(stored, wanted) : computeDigest(stored) === computeDigest(wanted))
+  stored !== undefined && computeDigest(stored) === computeDigest(wanted)
 
 /**
- * Reads the record in a directory of keys. Undefined if the record is missing, unreadable, or not signed by `operator`:
+ * Reads the record in a directory of keys. Undefined if the record is missing, malformed, or not signed by `operator`:
  * the deployment then has to be verified again.
  */
 export function readVerification(signerDir: string, operator: Address): SignedRecord | undefined {
@@ -68,7 +69,7 @@ export function writeVerification(
   { chainId, registry, origin }: VerificationRecord,
   operatorKey: Uint8Array,
 ): Promise<void> {
-  const content = { chainId, registry, ...(origin && { origin }) }
+  const content = { chainId, registry, origin }
   const signature = signEcdsa(computeDigest(content), operatorKey)
   return writeDurably(join(signerDir, VERIFICATION_FILE), formatVerification({ signature, ...content }))
 }

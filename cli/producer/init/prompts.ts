@@ -23,6 +23,7 @@ import { isEncrypted, openWallet } from '#ethereum/keys/wallet.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { getBeaconNetwork } from '#operator/signer/network.ts'
 import type { DeploymentId, VerificationRecord } from '#operator/signer/verification.ts'
+import { isHistoryPruned } from '#rpc/errors.ts'
 import { checkDataDirNetwork } from '../shared/network.ts'
 import { withDeployment } from '../shared/producer.ts'
 import { listVerifications } from '../shared/verification.ts'
@@ -157,16 +158,18 @@ async function promptForNetwork(
         for (const spec of specs) assertSameClock(spec, chain)
 
         let needsRecord: DeploymentId | undefined
-        const result = await assertDeploymentTrusted(
+        trust = await assertDeploymentTrusted(
           { rpcUrl: url, registry: at, testChain: flags.testChain },
           async (deployment) => {
             if (!flags.recover) return listVerifications({ dataDir: flags.dataDir, deployment })
             // The backup and the recovery phrase are not known yet, so `setUp` looks for the record.
             needsRecord = deployment
-            return [deployment]
+            return []
           },
-        )
-        trust = needsRecord === undefined ? result : { needsRecord }
+        ).catch((error: unknown) => {
+          if (needsRecord === undefined || !isHistoryPruned(error)) throw error
+          return { needsRecord }
+        })
         if (needsRecord !== undefined)
           return '?? network: your client has pruned its blocks, so your backup has to show that it was verified'
         return `ok network: ${at}, with a bond of ${formatEth(parameters.bond)} for each producer. Bonds bear losses before stakers do`

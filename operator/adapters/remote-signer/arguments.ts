@@ -42,10 +42,11 @@ export const scope = record({ slot }, { vote: record(vote) })
  */
 export const expected = record({ reserved: integer(Number.MIN_SAFE_INTEGER), heartbeat: integer(-1) })
 export const network = record({ chainId: text(78, /^\d+$/), registry: address }, { genesis: root })
-export const verificationRecord = record(
-  { chainId: text(78, /^\d+$/), registry: address },
-  { origin: record({ creator: address, nonce: natural }) },
-)
+export const verificationRecord = record({
+  chainId: text(78, /^\d+$/),
+  registry: address,
+  origin: record({ creator: address, nonce: natural }),
+})
 
 // Transactions. Execution clients accept none above 128 KiB.
 const wei = unsigned(256)

@@ -30,6 +30,7 @@ import { listCommandsWith } from '#test/support/commands.ts'
 import { type Lie, startLyingNode } from '#test/support/lying-node/node.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
 import { createTempDir } from '#test/support/operator/signer.ts'
+import { writeRecordWithoutOrigin } from '#test/support/operator/verification.ts'
 import { OperatorProcess, openpools, openpoolsShared } from '#test/support/processes/operator-process.ts'
 
 const RECORD = 'signer/verification.json'
@@ -50,7 +51,8 @@ const { addresses } = await deployNetwork({
   chain: MAINNET_FACTS,
   parameters: readParameters('mainnet'),
 })
-const deployment = { ...MAINNET_NETWORK, registry: toAddress(addresses.registry) }
+const origin = { creator: toAddress(owner.address), nonce: 0 }
+const deployment = { ...MAINNET_NETWORK, registry: toAddress(addresses.registry), origin }
 const pruned = createFaultyProxy(archive.url, (method, params) =>
   method === 'eth_getBlockByNumber' && params[1] === true
     ? { code: 4_444, message: 'pruned history unavailable' }
@@ -213,12 +215,14 @@ it('init --recover accepts the record in a backup, and restore brings it back', 
 
 const editJson = (path: string, changes: object): void =>
   writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), ...changes }))
+const readPassword = (dir: string) => readOperatorPassword(join(dir, 'password'))
 const recordOther = (dir: string, changes: object) =>
-  recordVerificationWithPassword(dir, readOperatorPassword(join(dir, 'password')), { ...deployment, ...changes })
+  recordVerificationWithPassword(dir, readPassword(dir), { ...deployment, ...changes })
 
 const FORGERIES: Readonly<Record<string, (backup: string) => unknown>> = {
   'only network.json': () => {},
   'a damaged record': (backup) => writeFileSync(join(backup, RECORD), '{'),
+  'a record without an origin': (backup) => writeRecordWithoutOrigin(backup, deployment, readPassword(backup)),
   'the record of another chain': (backup) => recordOther(backup, { chainId: '560048' }),
   'the record of another registry': (backup) => recordOther(backup, MAINNET_NETWORK),
   async 'an edited record'(backup) {
@@ -272,17 +276,14 @@ it('run refuses addresses that contradict its record, and does not keep them for
   assert.match(await startOperator(dataDir, pruned.url), VERIFIED_EARLIER)
 })
 
-it('a record without an origin stays valid, until a full verification adds the origin', async (test) => {
+it('init treats a record without an origin as missing, and a full verification replaces it', async (test) => {
   const dataDir = copyWithoutRecords(test)
-  await recordOther(dataDir, {})
-  await succeed('init', dataDir)
+  writeRecordWithoutOrigin(dataDir, deployment, readPassword(dataDir))
+  assert.match((await run('init', dataDir)).stderr, NO_RECORD)
 
   await succeed(`init --rpc-url ${archive.url}`, dataDir)
 
-  assert.deepEqual(JSON.parse(readFileSync(join(dataDir, RECORD), 'utf8')).origin, {
-    creator: toAddress(owner.address),
-    nonce: 0,
-  })
+  assert.deepEqual(JSON.parse(readFileSync(join(dataDir, RECORD), 'utf8')).origin, origin)
 })
 
 it('a built-in deployment passes without old blocks, but only with its own addresses', async (test) => {

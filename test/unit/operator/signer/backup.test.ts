@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
-import { lstatSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { toSlot } from '#common/parse.ts'
+import { toAddress, toSlot } from '#common/parse.ts'
 import { backUp, renewRecords, restoreBackup } from '#operator/signer/backup.ts'
 import { createPeerIdentity, openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { createSigner, openSigner } from '#operator/signer/open.ts'
 import { createTempDir, deposited, password, scryptCost, withShare } from '#test/support/operator/signer.ts'
+import { writeRecordWithoutOrigin } from '#test/support/operator/verification.ts'
 
 /** Creates a data directory with an operator's keys and one share, of pool 1. No signer has it open. */
 async function createDataDir(test: TestContext) {
@@ -226,5 +227,37 @@ describe('symbolic links to another disk', () => {
     assert.ok(lstatSync(join(backup, 'signer')).isSymbolicLink())
     assert.ok(lstatSync(join(backup, 'peer-identity.json')).isSymbolicLink())
     assert.deepEqual(listShareFiles(backup), SHARE_FILES)
+  })
+})
+
+describe('a verification record without an origin', () => {
+  const deployment = { chainId: '1', registry: toAddress(`0x${'11'.repeat(20)}`) }
+
+  it('counts as missing, and the signer still opens with its keys, shares and slashing protection', async (test) => {
+    const { dataDir, operatorAddress, groupKey } = await createDataDir(test)
+    writeRecordWithoutOrigin(dataDir, deployment, password)
+
+    const signer = await startSigner(test, dataDir)
+
+    assert.equal(signer.readVerification(), undefined)
+    assert.equal(signer.operatorKey.address, operatorAddress)
+    assert.equal(signer.shares.pools()[0]?.groupKey, groupKey)
+  })
+
+  it('is left out of a backup, and a backup that has one still restores its keys and shares', async (test) => {
+    const { dataDir, operatorAddress, groupKey } = await createDataDir(test)
+    const [backup, restored] = [createTempDir(test), createTempDir(test)]
+    writeRecordWithoutOrigin(dataDir, deployment, password)
+    await backUp({ from: dataDir, to: backup })
+    assert.equal(existsSync(join(backup, 'signer', 'verification.json')), false)
+    writeRecordWithoutOrigin(backup, deployment, password)
+
+    await restoreBackup({ from: backup, to: restored })
+    renewRecords(restored, { slot: toSlot(100) })
+
+    const signer = await startSigner(test, restored)
+    assert.equal(signer.readVerification(), undefined)
+    assert.equal(signer.operatorKey.address, operatorAddress)
+    assert.equal(signer.shares.pools()[0]?.groupKey, groupKey)
   })
 })

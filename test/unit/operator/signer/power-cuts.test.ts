@@ -35,6 +35,7 @@ const NETWORK = {
   genesisTime: 0,
   registry: toAddress(`0x${'11'.repeat(20)}`),
 } as const
+const ORIGIN = { creator: toAddress(`0x${'22'.repeat(20)}`), nonce: 0 }
 /** The files whose secrets must not outlive their removal: shares, and the keys of ceremonies' states. */
 const ERASABLE_SECRET = /\.keystore\.json$|ceremonies\/.*\.key$/
 
@@ -82,7 +83,8 @@ const addShare =
     withSigner(getData(disk), ({ inner }) => inner.shareStore.add(createShare(attempt)))
 const removeShare: Step = (disk) => withSigner(getData(disk), ({ inner }) => inner.shareStore.remove(1 as PoolId, 0))
 const bindKeys: Step = (disk) => bindKeysToNetwork([getData(disk)], NETWORK)
-const recordVerification: Step = (disk) => withSigner(getData(disk), (signer) => signer.recordVerification(NETWORK))
+const recordVerification: Step = (disk) =>
+  withSigner(getData(disk), (signer) => signer.recordVerification({ ...NETWORK, origin: ORIGIN }))
 const updateBackup: Step = (disk) => backUp({ from: getData(disk), to: getBackup(disk) })
 const restore: Step = (disk) => restoreBackup({ from: getBackup(disk), to: getData(disk) })
 const createStates: Step = (disk) => createDatabase(join(disk, FILES.database), 'test')
