@@ -1,5 +1,5 @@
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import type { BlsSignature, PublicKey, Root } from '#common/ids.ts'
+import type { BlsSignature, Hex, PublicKey, Root } from '#common/ids.ts'
 import { toBlsSignature, toPublicKey, toRoot } from '#common/parse.ts'
 import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { bigIntToBytes } from '#operator/protocol/bls/scalars.ts'
@@ -47,3 +47,13 @@ export function outsideSubgroup(): { readonly x: bigint; readonly y: bigint; rea
 export const signatureOutsideSubgroup = (): BlsSignature => toBlsSignature(`0x80${'00'.repeat(94)}02`)
 
 export const createMessage = (byte: number): Root => toRoot(`0x${byte.toString(16).padStart(2, '0').repeat(32)}`)
+
+/** Returns the weight of member `i` when `members` interpolate at zero: the product of j / (j − i) over the others. */
+export const computeLagrangeCoefficient = (members: readonly number[], i: number): bigint =>
+  members
+    .filter((j) => j !== i)
+    .reduce((product, j) => field.mul(product, field.div(BigInt(j), field.create(BigInt(j - i)))), 1n)
+
+/** Encodes coordinates as the precompiles of EIP-2537 expect them, with 64 bytes each. */
+export const toEip2537 = (...coordinates: readonly bigint[]): Hex =>
+  `0x${coordinates.map((value) => value.toString(16).padStart(128, '0')).join('')}`

@@ -151,3 +151,12 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
     computeShares,
   }
 }
+
+/** For each value that a ceremony's proofs and signatures are bound to, a change of the context of `createCeremony`. */
+export const OTHER_CEREMONIES = {
+  chain: { chainId: 2n },
+  contract: { contract: toAddress(`0x${'5b'.repeat(20)}`) },
+  pool: { poolId: toPoolId(4) },
+  draw: { drawId: 3 },
+  attempt: { attempt: 2 },
+}

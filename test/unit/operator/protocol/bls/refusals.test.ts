@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import type { BlsSignature, Hex, MemberIndex, PartialSignature, ProducerId, Root } from '#common/ids.ts'
 import { assertNativeBls, blst } from '#operator/protocol/bls/backend.ts'
 import { computeBoundKey } from '#operator/protocol/bls/bound-key.ts'
@@ -17,29 +17,35 @@ const members = Array.from({ length: 16 }, (_, index) => (index + 1) as Producer
 const shares = createInitialShares(1, { members, threshold: 11 })
 const { groupKey, publicShares } = at(shares, 0).info
 
-it('combineChecked names the senders of bad partial signatures, and signs only with a quorum of good ones', () => {
+describe('combineChecked with a quorum of 11', () => {
   const scheme = { combine: combinePartials, verify: verifySignature }
   const key = { publicKey: groupKey, publicShares, quorum: 11 }
-  const good = shares.slice(5).map(({ info, secret }) => ({
+  const honestMembers = members.slice(-11)
+  const validPartials = shares.slice(-11).map(({ info, secret }) => ({
     index: info.memberIndex,
     signature: signRootWith(secret, ROOT) as Hex as PartialSignature,
   }))
+  const copiedSignature = at(validPartials, 0).signature
 
-  for (const bad of [
-    { ...at(good, 0), index: 1 as MemberIndex },
-    { ...at(good, 0), index: 17 as MemberIndex },
-    { index: 1 as MemberIndex, signature: INFINITY as PartialSignature },
-  ]) {
-    const culprits = [bad.index]
-    assert.deepEqual(combineChecked(scheme, key, ROOT, good.with(0, bad)), {
-      signature: undefined,
-      signers: [],
-      culprits,
+  for (const [flaw, invalid] of Object.entries({
+    'is a copy of another member’s': { index: 1 as MemberIndex, signature: copiedSignature },
+    'comes from outside the cluster': { index: 17 as MemberIndex, signature: copiedSignature },
+    'is the point at infinity': { index: 1 as MemberIndex, signature: INFINITY as PartialSignature },
+  })) {
+    it(`names the culprit and returns no signature if one of 11 partials ${flaw}`, () => {
+      const result = combineChecked(scheme, key, ROOT, [invalid, ...validPartials.slice(1)])
+
+      assert.deepEqual(result, { signature: undefined, signers: [], culprits: [invalid.index] })
     })
-    assert.deepEqual(combineChecked(scheme, key, ROOT, [bad, ...good]), {
-      signature: combinePartials(good, 11),
-      signers: members.slice(5),
-      culprits,
+
+    it(`names the culprit and combines the other 11 if one of 12 partials ${flaw}`, () => {
+      const result = combineChecked(scheme, key, ROOT, [invalid, ...validPartials])
+
+      assert.deepEqual(result, {
+        signature: combinePartials(validPartials, 11),
+        signers: honestMembers,
+        culprits: [invalid.index],
+      })
     })
   }
 })
@@ -52,21 +58,32 @@ it('fastAggregateVerify returns false for a signature that is no point', () => {
   assert.equal(fastAggregateVerify([groupKey], ROOT, `0x${'11'.repeat(96)}` as BlsSignature), false)
 })
 
-it('computeBoundKey refuses a group key or a bound key at infinity, whose secrets everybody knows', () => {
-  assert.throws(() => computeBoundKey(sumPoints([]), 1n), { code: 'BAD_POINT' })
-  assert.throws(() => computeBoundKey(G, -1n), { code: 'BAD_POINT' })
+// Everyone knows the secret key of the point at infinity: it is zero.
+it('computeBoundKey refuses a group key at infinity', () => {
+  const infinity = sumPoints([])
+
+  assert.throws(() => computeBoundKey(infinity, 1n), { code: 'BAD_POINT' })
 })
 
-it('g1FromEip2537 refuses a coordinate with a flag of the compressed form, as the precompiles do', () => {
-  for (const flag of [0x80, 0x40, 0x20]) {
-    const bytes = Buffer.from(g1ToEip2537(G).slice(2), 'hex')
-    bytes.writeUInt8(bytes.readUInt8(16) | flag, 16)
-    assert.throws(() => g1FromEip2537(`0x${bytes.toString('hex')}`), { code: 'BAD_POINT', message: /modulus/ })
-  }
+it('computeBoundKey refuses a tweak that cancels the group key, which would put the bound key at infinity', () => {
+  const groupSecret = 1n
+
+  assert.throws(() => computeBoundKey(G, -groupSecret), { code: 'BAD_POINT' })
 })
+
+for (const [name, flag] of Object.entries({ compression: 0x80, infinity: 0x40, sign: 0x20 })) {
+  it(`g1FromEip2537 refuses a coordinate with the ${name} flag of the compressed form, as the precompiles do`, () => {
+    const PADDING_BYTES = 16
+    const bytes = Buffer.from(g1ToEip2537(G).slice(2), 'hex')
+    bytes.writeUInt8(bytes.readUInt8(PADDING_BYTES) | flag, PADDING_BYTES)
+
+    assert.throws(() => g1FromEip2537(`0x${bytes.toString('hex')}`), { code: 'BAD_POINT', message: /modulus/ })
+  })
+}
 
 it('assertNativeBls throws if the library makes a wrong signature', (test) => {
-  const wrong = at(shares, 0).secret.sign(new Uint8Array(32))
-  test.mock.method(blst.SecretKey.prototype, 'sign', () => wrong)
+  const wrongSignature = at(shares, 0).secret.sign(new Uint8Array(32))
+  test.mock.method(blst.SecretKey.prototype, 'sign', () => wrongSignature)
+
   assert.throws(assertNativeBls, { code: 'NO_NATIVE_BACKEND' })
 })

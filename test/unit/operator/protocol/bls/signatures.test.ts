@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BlsSignature, Root } from '#common/ids.ts'
+import type { BlsSignature, PublicKey, Root } from '#common/ids.ts'
 import { toBlsSignature } from '#common/parse.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
@@ -25,88 +25,88 @@ const message = createMessage(7)
 const sign = (secret: bigint, root: Root = message): BlsSignature =>
   toBlsSignature(bytesToHex(blst.SecretKey.fromBytes(secretBytes(secret)).sign(hexToBytes(root)).toBytes()))
 const signedBy = (secret: bigint): SignedBy => ({ publicKey: derivePublicKey(secret), signature: sign(secret) })
-const SECRETS = [11n, 12n, 13n, 14n, 15n]
+
+const INFINITY_SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
+const INFINITY_KEY = `0xc0${'00'.repeat(47)}` as PublicKey
+
+const SECRET = 11n
+/** None of these is a valid signature of `message` by `SECRET`. */
+const INVALID_SIGNATURES = {
+  'is for another message': sign(SECRET, createMessage(8)),
+  'is from another key': sign(99n),
+  'is not a point': toBlsSignature(`0x${'11'.repeat(96)}`),
+  'is outside the subgroup': signatureOutsideSubgroup(),
+  'is the point at infinity': INFINITY_SIGNATURE,
+}
 
 describe('verifyDutySignature', () => {
-  const key = derivePublicKey(11n)
-  const infinity = toBlsSignature(`0xc0${'00'.repeat(95)}`)
+  const publicKey = derivePublicKey(SECRET)
 
-  it('accepts a signature, and a partial one, which is not compressed', () => {
-    const partial = bytesToHex(blst.Signature.fromHex(sign(11n)).toBytes(false)) as BlsSignature
-    for (const signature of [sign(11n), partial]) assert.ok(verifyDutySignature(key, message, signature))
+  it('accepts a compressed signature', () => {
+    assert.ok(verifyDutySignature(publicKey, message, sign(SECRET)))
   })
 
-  it('refuses another root, another key, a malformed point, a point outside the subgroup, and infinity', () => {
-    const wrong = [
-      sign(11n, createMessage(8)),
-      sign(99n),
-      toBlsSignature(`0x${'11'.repeat(96)}`),
-      signatureOutsideSubgroup(),
-      infinity,
-    ]
-    for (const signature of wrong) assert.equal(verifyDutySignature(key, message, signature), false)
-    assert.equal(verifyDutySignature(`0xc0${'00'.repeat(47)}` as typeof key, message, infinity), false)
+  it('accepts an uncompressed signature, which is how members send their partials', () => {
+    const uncompressed = bytesToHex(blst.Signature.fromHex(sign(SECRET)).toBytes(false)) as BlsSignature
+
+    assert.ok(verifyDutySignature(publicKey, message, uncompressed))
+  })
+
+  for (const [flaw, signature] of Object.entries(INVALID_SIGNATURES)) {
+    it(`rejects a signature that ${flaw}`, () => {
+      assert.equal(verifyDutySignature(publicKey, message, signature), false)
+    })
+  }
+
+  it('rejects a key and a signature that are both at infinity', () => {
+    assert.equal(verifyDutySignature(INFINITY_KEY, message, INFINITY_SIGNATURE), false)
   })
 })
 
 describe('verifyEach', () => {
-  it('returns true if every signature is valid', () => {
-    for (let count = 1; count <= SECRETS.length; count++)
-      assert.ok(verifyEach(SECRETS.slice(0, count).map(signedBy), message))
-  })
+  const validBatch = [SECRET, 12n, 13n, 14n, 15n].map(signedBy)
 
-  it('returns false if one is for another root or key, malformed, or outside the subgroup', () => {
-    const good = SECRETS.map(signedBy)
-    const infinity = toBlsSignature(`0xc0${'00'.repeat(95)}`)
-    const wrong = [
-      sign(11n, createMessage(8)),
-      sign(99n),
-      signatureOutsideSubgroup(),
-      infinity,
-      toBlsSignature(`0x${'11'.repeat(96)}`),
-    ]
+  for (const size of [1, 2, 3, 4, 5]) {
+    it(`accepts a batch of ${size} in which every signature is valid`, () => {
+      assert.ok(verifyEach(validBatch.slice(0, size), message))
+    })
+  }
 
-    for (const signature of wrong) {
-      for (const at of good.keys()) {
-        assert.equal(
-          verifyEach(good.with(at, { publicKey: derivePublicKey(SECRETS[at] ?? 0n), signature }), message),
-          false,
-        )
-      }
-    }
-
+  it('rejects an empty batch', () => {
     assert.equal(verifyEach([], message), false)
   })
 
-  it('returns false if the errors of two invalid signatures cancel out in their sum', () => {
-    const good = SECRETS.map(signedBy)
+  for (const [flaw, signature] of Object.entries(INVALID_SIGNATURES)) {
+    it(`rejects a batch if the signature at any one position ${flaw}`, () => {
+      const batches = validBatch.map(({ publicKey }, position) => validBatch.with(position, { publicKey, signature }))
+
+      const accepted = batches.filter((batch) => verifyEach(batch, message))
+
+      assert.deepEqual(accepted, [])
+    })
+  }
+
+  it('rejects two invalid signatures whose errors cancel out, although their aggregate is valid', () => {
+    const errorSizes = fc.bigInt({ min: 1n, max: 1n << 64n })
+    const twoPositions = fc.shuffledSubarray([...validBatch.keys()], { minLength: 2, maxLength: 2 })
+
     fc.assert(
-      fc.property(
-        fc.bigInt({ min: 1n, max: 1n << 64n }),
-        fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 2, maxLength: 2 }),
-        (by, pair) => {
-          const delta = NobleG2.BASE.multiply(by)
-          const bad = good.map(({ publicKey, signature }, at) => {
-            const point = NobleG2.fromHex(signature.slice(2))
-            const other = at === pair[0] ? point.add(delta) : at === pair[1] ? point.subtract(delta) : point
-            return { publicKey, signature: toBlsSignature(`0x${other.toHex(true)}`) }
-          })
-          // A plain aggregate accepts them.
-          const sum = aggregateSignatures(bad.map(({ signature }) => signature))
-          assert.ok(
-            fastAggregateVerify(
-              bad.map(({ publicKey }) => publicKey),
-              message,
-              sum,
-            ),
-          )
-          assert.equal(
-            bad.filter(({ publicKey, signature }) => verifySignature(publicKey, message, signature)).length,
-            SECRETS.length - 2,
-          )
-          assert.equal(verifyEach(bad, message), false)
-        },
-      ),
+      fc.property(errorSizes, twoPositions, (errorSize, [raised, lowered]) => {
+        const error = NobleG2.BASE.multiply(errorSize)
+        const batch = validBatch.map(({ publicKey, signature }, position) => {
+          let point = NobleG2.fromHex(signature.slice(2))
+          if (position === raised) point = point.add(error)
+          if (position === lowered) point = point.subtract(error)
+          return { publicKey, signature: toBlsSignature(`0x${point.toHex(true)}`) }
+        })
+        const publicKeys = batch.map(({ publicKey }) => publicKey)
+        const aggregate = aggregateSignatures(batch.map(({ signature }) => signature))
+        const invalid = batch.filter(({ publicKey, signature }) => !verifySignature(publicKey, message, signature))
+        assert.equal(invalid.length, 2)
+        assert.ok(fastAggregateVerify(publicKeys, message, aggregate))
+
+        assert.equal(verifyEach(batch, message), false)
+      }),
       { numRuns: 5 },
     )
   })

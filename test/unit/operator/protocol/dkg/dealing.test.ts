@@ -1,112 +1,157 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Hex, MemberIndex } from '#common/ids.ts'
+import type { MemberIndex } from '#common/ids.ts'
 import { bytesToHex } from '#ethereum/spec/hex.ts'
 import type { Dealing } from '#operator/ports/ceremony.ts'
 import { G, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
 import { bigIntToBytes, scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'
 import { judgeComplaint } from '#operator/protocol/dkg/complaint.ts'
 import { checkDealing, deriveSharePad, parseJoinKey, xorShare } from '#operator/protocol/dkg/dealing.ts'
-import { order, outsideSubgroup } from '#test/support/operator/bls.ts'
-import { createCeremony, noProof } from '#test/support/operator/dkg.ts'
-import { withCode } from '#test/support/operator/signer.ts'
+import { at } from '#test/support/at.ts'
+import { order, outsideSubgroup, toEip2537 } from '#test/support/operator/bls.ts'
+import { createCeremony, noProof, OTHER_CEREMONIES } from '#test/support/operator/dkg.ts'
 
-const INFINITY: Hex = `0x${'00'.repeat(128)}`
+const INFINITY = toEip2537(0n, 0n)
+const outside = outsideSubgroup()
+const OUTSIDE_SUBGROUP = toEip2537(outside.x, outside.y)
 
-for (const [name, presentSize] of [
-  ['a key generation', 0],
-  ['a rotation', 4],
-] as const) {
-  describe(`a dealing of ${name}`, () => {
-    const { context, deal, open, complain, joinKeys, getJoinSecret } = createCeremony(9n, 4, presentSize)
-    const good = deal(3)
+const keyGeneration = createCeremony(9n, 4)
+const rotation = createCeremony(9n, 4, 4)
 
-    it('A33 is rejected with a wrong degree or length, or with a point at infinity or outside the subgroup', () => {
-      const { x, y } = outsideSubgroup()
-      const outside: Hex = `0x${[x, y].map((value) => value.toString(16).padStart(128, '0')).join('')}`
-      const refused: readonly (readonly [Partial<Dealing>, string])[] = [
-        [{ commitments: [...good.commitments, ...good.commitments.slice(0, 1)] }, 'BAD_DEALING_SHAPE'],
-        [{ commitments: good.commitments.slice(1) }, 'BAD_DEALING_SHAPE'],
-        [{ ciphertexts: good.ciphertexts.slice(1) }, 'BAD_DEALING_SHAPE'],
-        [{ ciphertexts: good.ciphertexts.with(0, null) }, 'BAD_DEALING_SHAPE'],
-        [{ joinKeys: good.joinKeys.slice(1) }, 'BAD_DEALING_SHAPE'],
-        [{ joinKeys: good.joinKeys.with(0, null) }, 'BAD_DEALING_SHAPE'],
-        [{ joinKeys: good.joinKeys.with(good.dealer - 1, outside) }, 'BAD_JOIN_KEY'],
-        [{ commitments: good.commitments.with(0, INFINITY) }, 'BAD_COMMITMENT'],
-        [{ commitments: good.commitments.with(1, INFINITY) }, 'BAD_COMMITMENT'],
-        [{ commitments: good.commitments.with(2, outside) }, 'BAD_COMMITMENT'],
-        [{ dealer: (5 + presentSize) as MemberIndex }, 'BAD_DEALERS'],
-      ]
+for (const [name, ceremony] of Object.entries({ 'a key generation': keyGeneration, 'a rotation': rotation })) {
+  const { context, deal, open, complain, getJoinSecret } = ceremony
+  const honest = deal(3)
+  const { commitments, ciphertexts, joinKeys, dealer } = honest
 
-      for (const [change, code] of refused) {
-        assert.throws(
-          () => checkDealing(context, { ...good, ...change }),
-          withCode(code),
-          JSON.stringify(change).slice(0, 80),
-        )
-      }
-
-      assert.equal(checkDealing(context, good).length, context.threshold)
+  describe(`checkDealing in ${name}`, () => {
+    it('accepts an honest dealing, and returns a threshold of commitments', () => {
+      assert.equal(checkDealing(context, honest).length, context.threshold)
     })
 
-    it('A18 proves its constant term for this attempt alone', () => {
-      for (const proof of [noProof, deal(2).proof])
-        assert.throws(() => checkDealing(context, { ...good, proof }), withCode('BAD_PROOF'))
-
-      for (const change of [{ chainId: 2n }, { poolId: 4 as typeof context.poolId }, { drawId: 3 }, { attempt: 2 }]) {
-        assert.throws(() => checkDealing({ ...context, ...change }, good), withCode('BAD_PROOF'))
-      }
+    it('accepts a dealing that leaves out a member that has not joined', () => {
+      assert.doesNotThrow(() => checkDealing(context, deal(1, { joined: [1, 3, 4] })))
     })
 
-    it('A33 convicts its dealer by a complaint about a bad share, and the complainer by one about a good share', () => {
-      const member = 2
+    const flawsByCode: Record<string, Record<string, Partial<Dealing>>> = {
+      BAD_DEALING_SHAPE: {
+        'too many commitments': { commitments: [...commitments, at(commitments, 0)] },
+        'too few commitments': { commitments: commitments.slice(1) },
+        'too few ciphertexts': { ciphertexts: ciphertexts.slice(1) },
+        'no ciphertext for a member that has joined': { ciphertexts: ciphertexts.with(0, null) },
+        'too few join keys': { joinKeys: joinKeys.slice(1) },
+        'a ciphertext for a member without a join key': { joinKeys: joinKeys.with(0, null) },
+      },
+      BAD_JOIN_KEY: {
+        'the dealer’s join key outside the subgroup': { joinKeys: joinKeys.with(dealer - 1, OUTSIDE_SUBGROUP) },
+      },
+      BAD_COMMITMENT: {
+        'the first commitment at infinity': { commitments: commitments.with(0, INFINITY) },
+        'a later commitment at infinity': { commitments: commitments.with(1, INFINITY) },
+        'a commitment outside the subgroup': { commitments: commitments.with(2, OUTSIDE_SUBGROUP) },
+      },
+      BAD_DEALERS: {
+        'a dealer index above that of the last participant': { dealer: (ceremony.joinKeys.length + 1) as MemberIndex },
+      },
+    }
 
-      const withShare = (share: bigint): Dealing => {
-        const shared = multiply(parseJoinKey(joinKeys[member - 1] as Hex, member), getJoinSecret(good.dealer))
-        const text = bytesToHex(xorShare(bigIntToBytes(share), deriveSharePad(shared, context, good.dealer, member)))
-        return { ...good, ciphertexts: good.ciphertexts.with(member - 1, text) }
+    for (const [code, flaws] of Object.entries(flawsByCode)) {
+      for (const [flaw, change] of Object.entries(flaws)) {
+        it(`A33 rejects a dealing with ${flaw}`, () => {
+          assert.throws(() => checkDealing(context, { ...honest, ...change }), { code })
+        })
       }
+    }
 
-      const judge = (dealing: Dealing) => judgeComplaint(context, dealing, complain(member, dealing).complaint)
-
-      for (const [dealing, fault] of [
-        [withShare(5n), 'share'],
-        [withShare(0n), 'share'],
-        [withShare(order), 'share-range'],
-        [{ ...good, commitments: good.commitments.with(1, g1ToEip2537(multiply(G, scalarFromBigInt(3n)))) }, 'share'],
-      ] as const) {
-        assert.equal(open(member, dealing), undefined)
-        assert.deepEqual(judge(dealing), { guilty: 'dealer', fault })
-      }
-
-      assert.ok(open(member, good))
-      assert.deepEqual(judge(good), { guilty: 'complainer', fault: 'none' })
+    it('A18 rejects a dealing whose proof of its secret is all zeros', () => {
+      assert.throws(() => checkDealing(context, { ...honest, proof: noProof }), { code: 'BAD_PROOF' })
     })
 
-    it('serves those that joined, and leaves out the rest', () => {
-      const dealing = deal(1, { joined: [1, 3, 4] })
-      checkDealing(context, dealing)
-      assert.deepEqual(
-        [2, 3].map((member) => open(member, dealing) !== undefined),
-        [false, true],
-      )
+    it('A18 rejects a dealing with the proof of another dealer', () => {
+      assert.throws(() => checkDealing(context, { ...honest, proof: deal(2).proof }), { code: 'BAD_PROOF' })
+    })
+
+    for (const [part, change] of Object.entries(OTHER_CEREMONIES)) {
+      it(`A18 rejects an honest dealing that is replayed for another ${part}`, () => {
+        assert.throws(() => checkDealing({ ...context, ...change }, honest), { code: 'BAD_PROOF' })
+      })
+    }
+  })
+
+  describe(`a member that receives a dealing of ${name}`, () => {
+    const MEMBER = 2
+    const complainAndJudge = (dealing: Dealing) => judgeComplaint(context, dealing, complain(MEMBER, dealing).complaint)
+
+    /** Returns the honest dealing with `share` encrypted for `MEMBER`, in place of the right one. */
+    function dealShare(share: bigint): Dealing {
+      const sharedPoint = multiply(parseJoinKey(at(ceremony.joinKeys, MEMBER - 1), MEMBER), getJoinSecret(dealer))
+      const pad = deriveSharePad(sharedPoint, context, dealer, MEMBER)
+      return { ...honest, ciphertexts: ciphertexts.with(MEMBER - 1, bytesToHex(xorShare(bigIntToBytes(share), pad))) }
+    }
+
+    it('can open its share if the dealing is honest', () => {
+      assert.notEqual(open(MEMBER, honest), undefined)
+    })
+
+    it('A33 is convicted itself if it complains about an honest dealing', () => {
+      assert.deepEqual(complainAndJudge(honest), { guilty: 'complainer', fault: 'none' })
+    })
+
+    const withWrongCommitment = {
+      ...honest,
+      commitments: commitments.with(1, g1ToEip2537(multiply(G, scalarFromBigInt(3n)))),
+    }
+
+    for (const { flaw, dealing, fault } of [
+      { flaw: 'a wrong share', dealing: dealShare(5n), fault: 'share' },
+      { flaw: 'a share of zero', dealing: dealShare(0n), fault: 'share' },
+      { flaw: 'a share equal to the group order', dealing: dealShare(order), fault: 'share-range' },
+      { flaw: 'a share that contradicts a commitment', dealing: withWrongCommitment, fault: 'share' },
+    ]) {
+      it(`A33 rejects ${flaw}, and its complaint convicts the dealer`, () => {
+        assert.equal(open(MEMBER, dealing), undefined)
+        assert.deepEqual(complainAndJudge(dealing), { guilty: 'dealer', fault })
+      })
+    }
+
+    it('gets a share only if it has joined', () => {
+      const withoutMember2 = deal(1, { joined: [1, 3, 4] })
+
+      assert.equal(open(2, withoutMember2), undefined)
+      assert.notEqual(open(3, withoutMember2), undefined)
     })
   })
 }
 
-it('A33 a dealer of a key generation cannot pass off another’s polynomial and proof as its own', () => {
-  const { context, deal } = createCeremony(8n, 4)
+it('A33 checkDealing rejects a dealer of a key generation that copies another dealer’s commitments and proof', () => {
+  const { context, deal } = keyGeneration
   const { commitments, proof } = deal(1)
-  assert.throws(() => checkDealing(context, { ...deal(2), commitments, proof }), withCode('BAD_PROOF'))
+
+  const copied = { ...deal(2), commitments, proof }
+
+  assert.throws(() => checkDealing(context, copied), { code: 'BAD_PROOF' })
 })
 
-it('A33 a rotation takes only the dealer’s own share as constant term', () => {
-  const { context, deal, polynomial } = createCeremony(8n, 4, 4)
-  const [, ...others] = polynomial(2)
+// In a rotation, the constant term of a dealer's polynomial must be the share that it holds. Otherwise the key changes.
+describe('checkDealing of what a rotation’s dealer reshares', () => {
+  const { context, deal, polynomial } = rotation
 
-  for (const coefficients of [[scalarFromBigInt(77n), ...others] as const, polynomial(3)]) {
-    assert.throws(() => checkDealing(context, deal(2, { coefficients })), withCode('BAD_CONSTANT_TERM'))
-  }
+  it('A33 rejects a dealing of an arbitrary secret', () => {
+    const [, ...higherCoefficients] = polynomial(2)
 
-  assert.throws(() => checkDealing(context, { ...deal(2), dealer: 2 as MemberIndex }), withCode('BAD_DEALERS'))
+    const dealing = deal(2, { coefficients: [scalarFromBigInt(77n), ...higherCoefficients] })
+
+    assert.throws(() => checkDealing(context, dealing), { code: 'BAD_CONSTANT_TERM' })
+  })
+
+  it('A33 rejects a dealing of another member’s share', () => {
+    const dealing = deal(2, { coefficients: polynomial(3) })
+
+    assert.throws(() => checkDealing(context, dealing), { code: 'BAD_CONSTANT_TERM' })
+  })
+
+  it('A33 rejects a dealing by a member of the new cluster, which has no share yet', () => {
+    const newMember = 2 as MemberIndex
+
+    assert.throws(() => checkDealing(context, { ...deal(2), dealer: newMember }), { code: 'BAD_DEALERS' })
+  })
 })

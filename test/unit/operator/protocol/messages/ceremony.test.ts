@@ -22,207 +22,146 @@ import {
   encodeCeremony,
 } from '#operator/protocol/messages/ceremony-codec.ts'
 import { computeTypedDigest, createStructHasher, getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
-import { createCeremony, noSignature } from '#test/support/operator/dkg.ts'
+import { at } from '#test/support/at.ts'
+import { createCeremony, noSignature, OTHER_CEREMONIES } from '#test/support/operator/dkg.ts'
 import { fc } from '#test/support/properties.ts'
 
-const ceremony = createCeremony(11n, 4)
-const { context } = ceremony
-const domain = { name: 'Open Pools', version: '1', chainId: context.chainId, verifyingContract: context.contract }
+const keyGeneration = createCeremony(11n, 4)
+const { context } = keyGeneration
+const { poolId, drawId, attempt } = context
+const member = 2 as MemberIndex
+const joinKey = at(keyGeneration.joinKeys, member - 1)
+const dealing = at(keyGeneration.dealings, member - 1)
+const result = computeResult(context, keyGeneration.dealings.slice(1))
 
-/** ethers' own encoder, from the same type text. */
-function oracle(type: string, values: readonly unknown[]): string {
+const ZERO_KEY: Hex = `0x${'00'.repeat(128)}`
+const ZERO_CIPHERTEXT: Hex = `0x${'00'.repeat(32)}`
+const ANY_BLS_SIGNATURE = `0x${'02'.repeat(96)}` as BlsSignature
+
+/** Returns the EIP-712 digest that ethers computes for a type such as "Name(uint32 a,bytes b)" and its values. */
+function hashWithEthers(type: string, values: readonly unknown[]): string {
+  const domain = { name: 'Open Pools', version: '1', chainId: context.chainId, verifyingContract: context.contract }
   const [name = '', list = ''] = type.slice(0, -1).split('(')
   const fields = list.split(',').map((field) => {
     const [fieldType = '', fieldName = ''] = field.split(' ')
     return { type: fieldType, name: fieldName }
   })
-  return TypedDataEncoder.hash(
-    domain,
-    { [name]: fields },
-    Object.fromEntries(fields.map((field, i) => [field.name, values[i]])),
-  )
+  const struct = Object.fromEntries(fields.map((field, index) => [field.name, values[index]]))
+  return TypedDataEncoder.hash(domain, { [name]: fields }, struct)
 }
 
-const absent: Hex = `0x${'00'.repeat(128)}`
-const position = [3, 2, 1] as const
-const member = 2 as MemberIndex
-const [, dealing] = ceremony.dealings
-assert.ok(dealing)
+it('computeTypedDigest returns the same EIP-712 digest as ethers, for any values', () => {
+  const type = 'Thing(uint32 a,bytes32 b,bytes c,address d,uint256 e)'
+  const hashStruct = createStructHasher(type)
+  const bytes = (minLength: number, maxLength = minLength) => fc.uint8Array({ minLength, maxLength }).map(bytesToHex)
+  const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 })
+  const uint256 = fc.bigInt({ min: 0n, max: 2n ** 256n - 1n })
 
-const result = computeResult(context, ceremony.dealings.slice(1))
+  fc.assert(
+    fc.property(uint32, bytes(32), bytes(0, 200), bytes(20), uint256, (...values) => {
+      const digest = computeTypedDigest(getDomainSeparator(context), hashStruct(values))
 
-describe('EIP-712', () => {
-  it("equals ethers' encoder for any values", () => {
-    const type = 'Thing(uint32 a,bytes32 b,bytes c,address d,uint256 e)'
-    const hasher = createStructHasher(type)
-    const bytes = (min: number, max = min) => fc.uint8Array({ minLength: min, maxLength: max }).map(bytesToHex)
-    fc.assert(
-      fc.property(
-        fc.integer({ min: 0, max: 2 ** 32 - 1 }),
-        bytes(32),
-        bytes(0, 200),
-        bytes(20),
-        fc.bigInt({ min: 0n, max: 2n ** 256n - 1n }),
-        (...values) => {
-          assert.equal(computeTypedDigest(getDomainSeparator(context), hasher(values)), oracle(type, values))
-        },
-      ),
-      { numRuns: 100 },
-    )
-  })
+      assert.equal(digest, hashWithEthers(type, values))
+    }),
+    { numRuns: 100 },
+  )
 })
 
-describe('ceremony messages', () => {
-  const statements: readonly (readonly [CeremonyStatement, string])[] = [
-    [
-      { kind: 'join', member, joinKey: ceremony.joinKeys[1] ?? '0x' },
-      oracle(JOIN_TYPE, [...position, member, ceremony.joinKeys[1]]),
-    ],
-    [
-      {
-        kind: 'dealing',
-        dealing: {
-          ...dealing,
-          joinKeys: dealing.joinKeys.with(3, null),
-          ciphertexts: dealing.ciphertexts.with(3, null),
-        },
-      },
-      oracle(DEALING_TYPE, [
-        ...position,
-        member,
-        concat(dealing.joinKeys.map((key, i) => (i === 3 || key === null ? absent : key))),
-        concat(dealing.commitments),
-        concat([dealing.proof.challenge, dealing.proof.response]),
-        concat(dealing.ciphertexts.map((text, i) => (i === 3 || text === null ? `0x${'00'.repeat(32)}` : text))),
-      ]),
-    ],
-  ]
+describe('the digest that a member signs', () => {
+  const join: CeremonyStatement = { kind: 'join', member, joinKey }
 
-  it('sign the EIP-712 digests that ethers computes', () => {
-    for (const [statement, expected] of statements) assert.equal(computeCeremonyDigest(context, statement), expected)
+  it('is the EIP-712 digest that ethers computes for a join', () => {
+    const expected = hashWithEthers(JOIN_TYPE, [poolId, drawId, attempt, member, joinKey])
+
+    assert.equal(computeCeremonyDigest(context, join), expected)
   })
 
-  it('sign a result as `Ceremonies` checks it', () => {
-    const expected = oracle(RESULT_TYPE, [
-      ...position,
-      result.groupKey,
-      keccak256(concat(result.publicShares)),
-      result.transcriptRoot,
+  it('is the EIP-712 digest that ethers computes for a dealing, with zeros for a member that has not joined', () => {
+    const withoutMember4 = keyGeneration.deal(member, { joined: [1, 2, 3] })
+    const { joinKeys, commitments, proof, ciphertexts } = withoutMember4
+    const expected = hashWithEthers(DEALING_TYPE, [
+      poolId,
+      drawId,
+      attempt,
+      member,
+      concat(joinKeys.map((key) => key ?? ZERO_KEY)),
+      concat(commitments),
+      concat([proof.challenge, proof.response]),
+      concat(ciphertexts.map((ciphertext) => ciphertext ?? ZERO_CIPHERTEXT)),
     ])
+
+    assert.equal(computeCeremonyDigest(context, { kind: 'dealing', dealing: withoutMember4 }), expected)
+  })
+
+  it('is the EIP-712 digest that ethers computes for a result, with its public shares as one hash', () => {
+    const { groupKey, publicShares, transcriptRoot } = result
+    const publicSharesHash = keccak256(concat(publicShares))
+    const expected = hashWithEthers(RESULT_TYPE, [poolId, drawId, attempt, groupKey, publicSharesHash, transcriptRoot])
+
     assert.equal(computeResultDigest(context, result), expected)
   })
 
-  it('have the types that the contracts have', () => {
-    const source = ['Ceremonies', 'DkgDisputes']
-      .map((name) => readFileSync(`contracts/pools/${name}.sol`, 'utf8'))
-      .join()
-    for (const type of [JOIN_TYPE, DEALING_TYPE, COMPLAINT_TYPE, RESULT_TYPE])
-      assert.ok(source.includes(`"${type}"`), type)
-  })
+  for (const [name, type] of Object.entries({ JOIN_TYPE, DEALING_TYPE, COMPLAINT_TYPE, RESULT_TYPE })) {
+    it(`uses a ${name} that the contracts’ source code has too`, () => {
+      const sources = ['Ceremonies', 'DkgDisputes'].map((file) => readFileSync(`contracts/pools/${file}.sol`, 'utf8'))
 
-  it('A18 have different digests for another chain, contract, pool, draw or attempt', () => {
-    const statement: CeremonyStatement = { kind: 'join', member, joinKey: absent }
-    const others = [
-      { chainId: 2n },
-      { contract: `0x${'5b'.repeat(20)}` as const },
-      { poolId: 4 as typeof context.poolId },
-      { drawId: 3 },
-      { attempt: 2 },
-    ]
-    const digests = [{}, ...others].map((change) => computeCeremonyDigest({ ...context, ...change }, statement))
-    assert.equal(new Set(digests).size, digests.length)
-  })
+      assert.ok(sources.some((source) => source.includes(`"${type}"`)))
+    })
+  }
 
+  it('A18 differs for another chain, contract, pool, draw or attempt', () => {
+    const contexts = [context, ...Object.values(OTHER_CEREMONIES).map((change) => ({ ...context, ...change }))]
+
+    const digests = contexts.map((each) => computeCeremonyDigest(each, join))
+
+    assert.equal(new Set(digests).size, contexts.length)
+  })
+})
+
+describe('decodeCeremony in a key generation', () => {
+  const prepare = {
+    type: 'prepare',
+    round: 1,
+    value: `0x${'03'.repeat(32)}` as Root,
+    preparedRound: 0,
+    preparedValue: `0x${'00'.repeat(32)}` as Root,
+    sender: member,
+    signature: noSignature,
+  } as const
   const messages: readonly CeremonyMessage[] = [
-    ceremony.join(member),
-    ceremony.sign(ceremony.deal(2, { joined: [1, 2, 3] })),
-    ceremony.complain(1, dealing),
-    { kind: 'result', member, ...result, partial: `0x${'01'.repeat(96)}` as BlsSignature },
-    { kind: 'signature', member, signature: `0x${'02'.repeat(96)}` as BlsSignature },
-    {
-      kind: 'qbft',
-      message: {
-        kind: 'statement',
-        signed: {
-          type: 'prepare',
-          round: 1,
-          value: `0x${'03'.repeat(32)}` as Root,
-          preparedRound: 0,
-          preparedValue: `0x${'00'.repeat(32)}` as Root,
-          sender: member,
-          signature: noSignature,
-        },
-        roundChanges: [],
-        prepares: [],
-        value: undefined,
-      },
-    },
+    keyGeneration.join(member),
+    keyGeneration.sign(keyGeneration.deal(member, { joined: [1, 2, 3] })),
+    keyGeneration.complain(1, dealing),
+    { kind: 'result', member, ...result, partial: ANY_BLS_SIGNATURE },
+    { kind: 'signature', member, signature: ANY_BLS_SIGNATURE },
+    { kind: 'qbft', message: { kind: 'statement', signed: prepare, roundChanges: [], prepares: [], value: undefined } },
   ]
 
-  it('round-trip', () => {
-    for (const message of messages) {
-      const bytes = encodeCeremony(context, message)
-      assert.deepEqual(decodeCeremonyHeader(bytes), { poolId: context.poolId, attempt: 1, drawId: 2 })
+  for (const message of messages) {
+    const bytes = encodeCeremony(context, message)
+
+    it(`returns the ${message.kind} message that was encoded, and its header names the ceremony`, () => {
       assert.deepEqual(decodeCeremony(bytes, context), message)
+      assert.deepEqual(decodeCeremonyHeader(bytes), { poolId, drawId, attempt })
+    })
+
+    for (const [flaw, malformed] of Object.entries({
+      'without its last byte': bytes.subarray(0, -1),
+      'with an extra byte': Buffer.concat([bytes, Buffer.of(0)]),
+      'that ends after 12 bytes': bytes.subarray(0, 12),
+    })) {
+      it(`rejects a ${message.kind} message ${flaw}`, () => {
+        assert.throws(() => decodeCeremony(malformed, context), CodecError)
+      })
     }
-  })
+  }
 
-  it('A33 decode zeros as null only, because both hash alike', () => {
-    const honest = ceremony.dealings[0]
-    assert.ok(honest)
-
-    const zeros = (size: number): Hex => `0x${'00'.repeat(size)}`
-    const withText = (text: Hex | null) =>
-      ({ kind: 'dealing', dealing: { ...honest, ciphertexts: honest.ciphertexts.with(1, text) } }) as const
-    const withKey = (key: Hex | null) =>
-      ({ kind: 'dealing', dealing: { ...honest, joinKeys: honest.joinKeys.with(1, key) } }) as const
-
-    for (const [none, zero] of [
-      [withText(null), withText(zeros(32))],
-      [withKey(null), withKey(zeros(128))],
-    ] as const) {
-      assert.equal(computeCeremonyDigest(context, none), computeCeremonyDigest(context, zero))
-
-      const read = decodeCeremony(encodeCeremony(context, { ...zero, signature: noSignature }), context)
-      assert.deepEqual(read, { ...none, signature: noSignature })
-    }
-  })
-
-  it('round-trip in a rotation, and are then rejected as messages of a key generation', () => {
-    const rotation = createCeremony(21n, 4, 4)
-    const signature = {
-      kind: 'signature',
-      member: 8 as MemberIndex,
-      signature: `0x${'02'.repeat(96)}` as BlsSignature,
-    } as const
-    const dealt = [rotation.deal(2), rotation.deal(4, { joined: [1, 2, 4] })].map(rotation.sign)
-
-    for (const message of [rotation.join(8), ...dealt, rotation.complain(3, rotation.deal(1)), signature]) {
-      const bytes = encodeCeremony(rotation.context, message)
-      assert.deepEqual(decodeCeremony(bytes, rotation.context), message)
-      assert.throws(() => decodeCeremony(bytes, context), CodecError)
-    }
-
-    const refused = [ceremony.sign(dealing), { ...rotation.join(8), publicShares: [] }, { ...rotation.join(8), member }]
-    for (const message of refused)
-      assert.throws(() => decodeCeremony(encodeCeremony(context, message), rotation.context), CodecError)
-  })
-
-  it('throw only CodecError for truncated, extended and random bytes', () => {
-    for (const message of messages) {
-      const bytes = encodeCeremony(context, message)
-
-      for (const bad of [bytes.subarray(0, -1), Buffer.concat([bytes, Buffer.of(0)]), bytes.subarray(0, 12)]) {
-        assert.throws(() => decodeCeremony(bad, context), CodecError)
-      }
-    }
+  it('throws nothing but CodecError for the start of a valid message followed by random bytes', () => {
+    const encodings = fc.constantFrom(...messages.map((message) => encodeCeremony(context, message)))
 
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 600 }), fc.nat(messages.length - 1), fc.nat(100), (noise, index, at) => {
-        const message = messages[index]
-        assert.ok(message)
-
-        const bytes = Buffer.concat([encodeCeremony(context, message).subarray(0, at), noise])
+      fc.property(encodings, fc.nat(100), fc.uint8Array({ maxLength: 600 }), (valid, keptBytes, noise) => {
+        const bytes = Buffer.concat([valid.subarray(0, keptBytes), noise])
 
         try {
           decodeCeremony(bytes, context)
@@ -233,4 +172,58 @@ describe('ceremony messages', () => {
       { numRuns: 300 },
     )
   })
+
+  // Otherwise one signature would cover two dealings that members treat differently.
+  for (const [list, zeros] of [
+    ['ciphertexts', ZERO_CIPHERTEXT],
+    ['joinKeys', ZERO_KEY],
+  ] as const) {
+    it(`A33 reads zeros in a dealing’s ${list} as a missing entry, because both have the same digest`, () => {
+      const withFirstEntry = (entry: Hex | null) =>
+        keyGeneration.sign({ ...dealing, [list]: dealing[list].with(0, entry) })
+      const withZeros = withFirstEntry(zeros)
+      const withMissingEntry = withFirstEntry(null)
+
+      const decoded = decodeCeremony(encodeCeremony(context, withZeros), context)
+
+      assert.deepEqual(decoded, withMissingEntry)
+      assert.equal(computeCeremonyDigest(context, withZeros), computeCeremonyDigest(context, withMissingEntry))
+    })
+  }
+})
+
+// Members 1 to 4 are the new cluster. Members 5 to 8 are the current one: they deal, and join with its public shares.
+describe('decodeCeremony in a rotation', () => {
+  const rotation = createCeremony(21n, 4, 4)
+  const currentMember = 8 as MemberIndex
+
+  for (const [name, message] of Object.entries<CeremonyMessage>({
+    'a current member’s join': rotation.join(currentMember),
+    'a dealing for all new members': rotation.sign(rotation.deal(2)),
+    'a dealing that leaves out a new member': rotation.sign(rotation.deal(4, { joined: [1, 2, 4] })),
+    'a complaint about a current member': rotation.complain(3, rotation.deal(1)),
+    'a current member’s signature': { kind: 'signature', member: currentMember, signature: ANY_BLS_SIGNATURE },
+  })) {
+    const bytes = encodeCeremony(rotation.context, message)
+
+    it(`returns ${name} as it was encoded`, () => {
+      assert.deepEqual(decodeCeremony(bytes, rotation.context), message)
+    })
+
+    it(`rejects ${name} if the receiver is in a key generation instead`, () => {
+      assert.throws(() => decodeCeremony(bytes, keyGeneration.context), CodecError)
+    })
+  }
+
+  for (const [name, message] of Object.entries<CeremonyMessage>({
+    'a dealing of a key generation': keyGeneration.sign(dealing),
+    'a current member’s join without public shares': { ...rotation.join(currentMember), publicShares: [] },
+    'a new member’s join with public shares': { ...rotation.join(currentMember), member },
+  })) {
+    it(`rejects ${name}`, () => {
+      const bytes = encodeCeremony(context, message)
+
+      assert.throws(() => decodeCeremony(bytes, rotation.context), CodecError)
+    })
+  }
 })

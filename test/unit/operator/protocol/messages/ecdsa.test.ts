@@ -1,22 +1,46 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import { N, toBeHex } from 'ethers'
-import type { EcdsaSignature, Root } from '#common/ids.ts'
+import type { Root } from '#common/ids.ts'
 import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 
-it('verifyEcdsa refuses the forms of a signature that the contracts refuse', () => {
+describe('verifyEcdsa', () => {
   const key = new Uint8Array(32).fill(1)
   const digest = toBeHex(7, 32) as Root
-  const verify = (signature: string): boolean =>
-    verifyEcdsa({ digest, signature: signature as EcdsaSignature, address: privateKeyToAddress(key) })
   const signature = signEcdsa(digest, key)
-  const r = signature.slice(0, 66)
+  const valid = { digest, signature, address: privateKeyToAddress(key) }
+
+  // A signature is r and s, of 32 bytes each, and the recovery byte v, which is 0x1b or 0x1c.
+  const r = signature.slice(2, 66)
   const s = signature.slice(66, 130)
-  const isEven = signature.endsWith('1b')
+  const v = signature.slice(130)
+  const otherV = v === '1b' ? '1c' : '1b'
   const highS = toBeHex(N - BigInt(`0x${s}`), 32).slice(2)
-  assert.ok(verify(signature))
-  assert.equal(verify(`${r}${highS}${isEven ? '1c' : '1b'}`), false)
-  assert.equal(verify(`${r}${s}${isEven ? '00' : '01'}`), false)
-  assert.equal(verify(`${signature}00`), false)
-  assert.equal(verify(`${toBeHex(0, 32)}${s}1b`), false)
+
+  it('accepts a signature of the digest by the address’s key', () => {
+    assert.ok(verifyEcdsa(valid))
+  })
+
+  // We must refuse all that the contracts refuse, and whatever was verified earlier: a signature that only some members
+  // accept could split the cluster.
+  for (const [flaw, change] of Object.entries({
+    'of another digest': { digest: toBeHex(8, 32) },
+    'by another address': { address: `0x${'12'.repeat(20)}` },
+    'in its equivalent form with a high s': { signature: `0x${r}${highS}${otherV}` },
+    'with the other recovery byte': { signature: `0x${r}${s}${otherV}` },
+    'with 0 or 1 as its recovery byte': { signature: `0x${r}${s}${v === '1b' ? '00' : '01'}` },
+    'with 5 as its recovery byte': { signature: `0x${r}${s}05` },
+    'with an extra byte': { signature: `${signature}00` },
+    'whose r is zero': { signature: `0x${'00'.repeat(32)}${s}1b` },
+    'whose r and s are zero': { signature: `0x${'00'.repeat(64)}1b` },
+    'whose r and s are above the curve’s order': { signature: `0x${'ff'.repeat(64)}1b` },
+  })) {
+    it(`refuses a signature ${flaw}, both before and after it has accepted the valid one`, () => {
+      const invalid = { ...valid, ...change } as typeof valid
+
+      assert.equal(verifyEcdsa(invalid), false)
+      assert.ok(verifyEcdsa(valid))
+      assert.equal(verifyEcdsa(invalid), false)
+    })
+  }
 })

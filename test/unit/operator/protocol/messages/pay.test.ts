@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { Signature, TypedDataEncoder } from 'ethers'
+import { Signature, TypedDataEncoder, toBeHex } from 'ethers'
 import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
 import { CodecError } from '#operator/protocol/messages/bytes.ts'
 import { signEcdsa, toCompactSignature } from '#operator/protocol/messages/ecdsa.ts'
@@ -11,71 +11,100 @@ import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/p
 
 const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 const signature = `0x${'ab'.repeat(64)}1b` as EcdsaSignature
+/** For each member, the share of the term's duties in which it took part, in basis points. */
 const participation = [10_000, 0, 9_999, 5_000]
 const votes = [1, 4].map((index) => ({ memberIndex: index as MemberIndex, signature }))
 const reports = votes.map((vote) => ({ ...vote, participation }))
-const messages: readonly PayMessage[] = [
-  { term, kind: 'reports', reports },
-  { term, kind: 'vote', signature },
-  { term, kind: 'signed', participation, votes },
-  { term, kind: 'request' },
-]
 
-describe('pay messages', () => {
-  it('round-trip', () => {
-    for (const message of messages) assert.deepEqual(decodePayMessage(encodePayMessage(message)), message)
+describe('decodePayMessage', () => {
+  const messages: readonly PayMessage[] = [
+    { term, kind: 'reports', reports },
+    { term, kind: 'vote', signature },
+    { term, kind: 'signed', participation, votes },
+    { term, kind: 'request' },
+  ]
+
+  for (const message of messages) {
+    it(`returns the "${message.kind}" message that was encoded`, () => {
+      assert.deepEqual(decodePayMessage(encodePayMessage(message)), message)
+    })
+  }
+
+  const valid = encodePayMessage({ term, kind: 'reports', reports })
+  const UNKNOWN_KIND = 5
+
+  for (const [flaw, bytes] of Object.entries({
+    'without its last byte': valid.subarray(0, -1),
+    'with an extra byte': Uint8Array.from([...valid, 0]),
+    'of an unknown kind': Uint8Array.from([UNKNOWN_KIND, ...valid.subarray(1)]),
+  })) {
+    it(`rejects a message ${flaw}`, () => {
+      assert.throws(() => decodePayMessage(bytes), CodecError)
+    })
+  }
+
+  it('rejects a message that has a member’s report twice', () => {
+    const bytes = encodePayMessage({ term, kind: 'reports', reports: [...reports, ...reports] })
+
+    assert.throws(() => decodePayMessage(bytes), { code: 'MALFORMED', message: /ascending order/ })
   })
 
-  it('are rejected if truncated, extended, of an unknown kind, or out of range', () => {
-    const [first] = messages
-    const bytes = encodePayMessage(first as PayMessage)
-    const cases = [bytes.subarray(0, -1), Uint8Array.from([...bytes, 0]), Uint8Array.from([5, ...bytes.subarray(1)])]
-    for (const wrong of cases) assert.throws(() => decodePayMessage(wrong), CodecError)
+  it('rejects a message that has a member’s vote twice', () => {
+    const bytes = encodePayMessage({ term, kind: 'signed', participation, votes: [...votes, ...votes] })
 
-    const twice = encodePayMessage({ term, kind: 'reports', reports: [...reports, ...reports] })
-    assert.throws(() => decodePayMessage(twice), { code: 'MALFORMED', message: /ascending order/ })
-
-    const doubled = encodePayMessage({ term, kind: 'signed', participation, votes: [...votes, ...votes] })
-    assert.throws(() => decodePayMessage(doubled), { code: 'MALFORMED', message: /ascending order/ })
-
-    const outOfRange = encodePayMessage({ term, kind: 'signed', participation: [10_001], votes })
-    assert.throws(() => decodePayMessage(outOfRange), { code: 'MALFORMED' })
-    for (let i = 0; i < 500; i++) assert.throws(() => decodePayMessage(randomBytes(i)), CodecError)
+    assert.throws(() => decodePayMessage(bytes), { code: 'MALFORMED', message: /ascending order/ })
   })
 
-  it('are signed as the contract hashes a participation', () => {
-    const verifyingContract = `0x${'99'.repeat(20)}` as Hex
-    const types = {
-      Participation: [
-        { name: 'poolId', type: 'uint32' },
-        { name: 'termStart', type: 'uint32' },
-        { name: 'participation', type: 'uint16[]' },
-      ],
-    }
-    const expected = TypedDataEncoder.hash(
-      { name: 'Open Pools', version: '1', chainId: 5n, verifyingContract },
-      types,
-      {
-        ...term,
-        participation,
-      },
-    )
-    const domain = getDomainSeparator({ chainId: 5n, contract: verifyingContract })
-    assert.equal(computeParticipationDigest('Participation', domain, { ...term, participation }), expected)
-    assert.notEqual(computeParticipationDigest('SeenParticipation', domain, { ...term, participation }), expected)
+  it('rejects a participation above 100%', () => {
+    const bytes = encodePayMessage({ term, kind: 'signed', participation: [10_001], votes })
+
+    assert.throws(() => decodePayMessage(bytes), { code: 'MALFORMED' })
   })
 
-  it('have signatures that EIP-2098 shortens', () => {
-    const parities = new Set<number>()
-
-    for (let i = 1; i <= 20; i++) {
-      const signed = signEcdsa(`0x${'00'.repeat(31)}${i.toString(16).padStart(2, '0')}` as Root, Buffer.alloc(32, 7))
-      const { r, yParityAndS, yParity } = Signature.from(signed)
-      assert.deepEqual(toCompactSignature(signed), { r, vs: yParityAndS })
-
-      parities.add(yParity)
-    }
-
-    assert.equal(parities.size, 2)
+  it('rejects random bytes of any length below 500', () => {
+    for (let length = 0; length < 500; length++) assert.throws(() => decodePayMessage(randomBytes(length)), CodecError)
   })
 })
+
+describe('computeParticipationDigest', () => {
+  const chainId = 5n
+  const contract = `0x${'99'.repeat(20)}` as Hex
+  const domainSeparator = getDomainSeparator({ chainId, contract })
+  const values = { ...term, participation }
+
+  it('returns the EIP-712 digest that the contract checks, as computed by ethers', () => {
+    const domain = { name: 'Open Pools', version: '1', chainId, verifyingContract: contract }
+    const fields = [
+      { name: 'poolId', type: 'uint32' },
+      { name: 'termStart', type: 'uint32' },
+      { name: 'participation', type: 'uint16[]' },
+    ]
+
+    const digest = computeParticipationDigest('Participation', domainSeparator, values)
+
+    assert.equal(digest, TypedDataEncoder.hash(domain, { Participation: fields }, values))
+  })
+
+  it('returns different digests for a report and a vote, so that a report cannot count as a vote', () => {
+    const reportDigest = computeParticipationDigest('SeenParticipation', domainSeparator, values)
+    const voteDigest = computeParticipationDigest('Participation', domainSeparator, values)
+
+    assert.notEqual(reportDigest, voteDigest)
+  })
+})
+
+for (const parity of [0, 1]) {
+  it(`toCompactSignature shortens signatures with a y parity of ${parity} as ethers does (EIP-2098)`, () => {
+    const privateKey = Buffer.alloc(32, 7)
+    const digests = Array.from({ length: 20 }, (_, index) => toBeHex(index + 1, 32) as Root)
+    const signatures = digests
+      .map((digest) => signEcdsa(digest, privateKey))
+      .filter((signed) => Signature.from(signed).yParity === parity)
+    const expected = signatures
+      .map((signed) => Signature.from(signed))
+      .map(({ r, yParityAndS }) => ({ r, vs: yParityAndS }))
+    assert.ok(signatures.length > 0)
+
+    assert.deepEqual(signatures.map(toCompactSignature), expected)
+  })
+}

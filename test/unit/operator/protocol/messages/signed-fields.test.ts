@@ -364,28 +364,34 @@ async function listUnprotectedFields({ message, encode: toBytes, receive }: Case
   return [...unprotected]
 }
 
-describe('changing any one field makes a message invalid', () => {
+describe('a receiver ignores a signed message in which any one field was changed', () => {
   for (const [channel, kinds] of Object.entries(CASES)) {
     for (const [kind, cases] of Object.entries(kinds)) {
-      if (typeof cases === 'string') continue
-      it(`${channel}: ${kind}`, async () => {
-        for (const each of cases) {
-          const unprotected = await listUnprotectedFields(each)
+      const hasNoSignature = typeof cases === 'string'
+      if (hasNoSignature) continue
+
+      for (const [index, example] of cases.entries()) {
+        it(`a "${kind}" message on the ${channel} channel, example ${index + 1} of ${cases.length}`, async () => {
+          const harmlessFields = Object.keys(example.unsigned ?? {})
+
+          const unprotectedFields = await listUnprotectedFields(example)
+
           assert.deepEqual(
-            unprotected.filter((path) => each.unsigned?.[path] === undefined),
+            unprotectedFields.filter((path) => !harmlessFields.includes(path)),
             [],
           )
-        }
-      })
+        })
+      }
     }
   }
+})
 
-  it('is tried with each kind of the QBFT codec', () => {
-    // The first byte is the kind, from 1.
-    const { types } = qbftMessage.type as unknown as { readonly types: readonly unknown[] }
-    assert.deepEqual(
-      listQbftMessages().map(([message]) => encode(qbftMessage, message)[0]),
-      [...types.keys()].slice(1),
-    )
-  })
+it('the examples of signed QBFT messages include every kind that the codec has', () => {
+  // The codec is an SSZ union, whose first byte selects the kind. Kind 0 is unused.
+  const union = qbftMessage.type as unknown as { readonly types: readonly unknown[] }
+  const allKinds = [...union.types.keys()].slice(1)
+
+  const exampleKinds = listQbftMessages().map(([message]) => encode(qbftMessage, message)[0])
+
+  assert.deepEqual(exampleKinds, allKinds)
 })

@@ -168,7 +168,7 @@ describe('QbftEngine with a leaderless round 1', () => {
     })
 
     for (const groupSize of [6, 8, 10]) {
-      it(`decides under no leader if ${groupSize} of 16 members accept only one value, and the rest only another`, () => {
+      it(`never decides, whoever leads, if ${groupSize} of 16 members accept only one value, and the rest only another`, () => {
         const getOwnValue = (self: number) => (self <= groupSize ? 'one' : 'two')
         const cluster = new Cluster(16, (self) => ({
           ...LEADERLESS,
