@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds, Root, Slot } from '#common/ids.ts'
+import type { Root, Slot } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
@@ -8,156 +8,241 @@ import { SlotClock } from '#operator/duties/time.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { attestationData, root, settle, slot, TestClock } from '#test/support/operator/duties.ts'
 
-/** Milliseconds into a slot at which attestations are due. */
-const DUE = 4_000
+const SLOT_MS = 12_000
+/** Attestations are due a third into the slot. */
+const DUE_MS = 4_000
+/** Its epoch begins with slot 96. */
+const SLOT = slot(100)
+const FIRST_GLOAS_SLOT = slot(200)
+const { signal } = new AbortController()
 
-async function setUp(afterMs = 0) {
+/** Returns a view of a mock beacon node, `msIntoSlot` after the start of slot `now`. */
+async function setUp({ now = SLOT, msIntoSlot = 0 } = {}) {
   const clock = new TestClock()
-  const headers = new Map<Root, Slot>()
-  const requests: string[] = []
-  const node = { fails: false }
-  let data = attestationData(100)
+  const node = {
+    attestationData: attestationData(now),
+    slotsOfBlocks: new Map<Root, Slot>(),
+    isFailing: false,
+    dataRequests: 0,
+    headerRequests: 0,
+  }
   const beacon = partialMock<BeaconNode>({
     spec: { values: {} },
-    hasSeparatePayloads: (of: Slot) => of >= 200,
+    hasSeparatePayloads: (of: Slot) => of >= FIRST_GLOAS_SLOT,
     getHeader: async (id: Root) => {
-      requests.push(id)
-
-      const at = headers.get(id)
-      return at === undefined ? undefined : { root: id, slot: at }
+      node.headerRequests++
+      return node.slotsOfBlocks.has(id) ? { root: id, slot: node.slotsOfBlocks.get(id) } : undefined
     },
     getAttestationData: async () => {
-      requests.push('data')
-      if (node.fails) throw new BeaconError('REFUSED', 'the beacon node answered 503')
-      return data
+      node.dataRequests++
+      if (node.isFailing) throw new BeaconError('REFUSED', 'the beacon node answered 503')
+      return node.attestationData
     },
   })
-  const view = new BeaconView({
-    log: silentLog,
-    beacon,
-    time: new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }),
-  })
-  await clock.advanceTo(100 * 12_000 + afterMs)
+  const time = new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 })
+  const view = new BeaconView({ beacon, time, log: silentLog })
 
-  const serve = (changed: typeof data): void => {
-    data = changed
-  }
-
-  return { clock, view, headers, requests, serve, node }
+  const advanceTo = (ms: number) => clock.advanceTo(now * SLOT_MS + ms)
+  await advanceTo(msIntoSlot)
+  return { view, node, advanceTo }
 }
 
-describe('BeaconView', () => {
-  it('becomes attestable when the slot’s block arrives, or a third into the slot', async () => {
-    const { clock, view } = await setUp()
-    const ready: string[] = []
-    const { signal } = new AbortController()
-    void view.waitUntilAttestable(slot(100), signal).then(() => ready.push('100'))
-    void view.waitUntilAttestable(slot(101), signal).then(() => ready.push('101'))
+describe('BeaconView.waitUntilAttestable', () => {
+  it('resolves for a slot as soon as that slot’s block arrives', async () => {
+    const { view } = await setUp()
+    const attestableSlots: number[] = []
+    for (const each of [100, 101])
+      void view.waitUntilAttestable(slot(each), signal).then(() => attestableSlots.push(each))
+
     view.onHead({ slot: slot(100), block: root('head') })
     await settle()
-    assert.deepEqual(ready, ['100'])
 
-    await clock.advanceTo((101 * 12_000 + 3_999) as Milliseconds)
-    assert.deepEqual(ready, ['100'])
-
-    await clock.advanceTo((101 * 12_000 + 4_000) as Milliseconds)
-    assert.deepEqual(ready, ['100', '101'])
+    assert.deepEqual(attestableSlots, [100])
   })
 
-  it('requests attestation data once per slot for all pools, and again if the slot’s block arrives later', async () => {
-    const { view, requests, serve } = await setUp()
-    await Promise.all([view.getAttestationData(slot(100), false), view.getAttestationData(slot(100), false)])
-    assert.deepEqual(requests, ['data'])
+  it('resolves a third into the slot if no block arrives', async (t) => {
+    const { view, advanceTo } = await setUp()
+    const onAttestable = t.mock.fn()
+    void view.waitUntilAttestable(SLOT, signal).then(onAttestable)
 
-    const later = attestationData(100, { beaconBlockRoot: root('late head') })
-    serve(later)
-    view.onHead({ slot: slot(100), block: root('late head') })
+    await advanceTo(DUE_MS - 1)
+    assert.equal(onAttestable.mock.callCount(), 0)
+
+    await advanceTo(DUE_MS)
+    assert.equal(onAttestable.mock.callCount(), 1)
+  })
+})
+
+describe('BeaconView.getAttestationData', () => {
+  it('sends one request for two pools that attest in the same slot', async () => {
+    const { view, node } = await setUp()
+
+    await Promise.all([view.getAttestationData(SLOT, false), view.getAttestationData(SLOT, false)])
+
+    assert.equal(node.dataRequests, 1)
+    assert.equal(node.headerRequests, 0)
+  })
+
+  it('fetches the data again when the slot’s block arrives late, and then supports both versions', async () => {
+    const { view, node } = await setUp()
+    const beforeBlock = await view.getAttestationData(SLOT, false)
+    const afterBlock = attestationData(SLOT, { beaconBlockRoot: root('late head') })
+    node.attestationData = afterBlock
+
+    view.onHead({ slot: SLOT, block: root('late head') })
     await settle()
-    assert.ok(view.supports(later))
-    assert.ok(view.supports(attestationData(100)))
+
+    assert.ok(view.supports(afterBlock))
+    assert.ok(view.supports(beforeBlock))
   })
 
-  it('retries a failing beacon node only a few times per slot, however many pools need the data', async () => {
-    const { clock, view, requests, node } = await setUp()
-    node.fails = true
+  it('backs off from a failing beacon node, however many pools ask, and succeeds once it has recovered', async () => {
+    const { view, node, advanceTo } = await setUp()
+    const wantsFreshDataByPool = [true, false, true, false, true]
+    node.isFailing = true
 
     for (let ms = 0; ms < 7_000; ms += 50) {
-      await clock.advanceTo(100 * 12_000 + ms)
-      for (let pool = 0; pool < 5; pool++) await assert.rejects(view.getAttestationData(slot(100), pool % 2 === 0))
+      await advanceTo(ms)
+      for (const wantsFresh of wantsFreshDataByPool) await assert.rejects(view.getAttestationData(SLOT, wantsFresh))
     }
 
-    assert.ok(requests.length <= 5, `${requests.length} requests`)
+    assert.ok(node.dataRequests <= 5, `${node.dataRequests} requests`)
 
-    node.fails = false
-    await clock.advanceTo(100 * 12_000 + 8_000)
-    assert.equal((await view.getAttestationData(slot(100), false)).slot, 100)
+    node.isFailing = false
+    await advanceTo(8_000)
+    assert.deepEqual(await view.getAttestationData(SLOT, false), node.attestationData)
+  })
+})
+
+// A member signs attestation data that another member has proposed only if its own view supports that data.
+describe('BeaconView.supports', () => {
+  /** Also returns the attestation data that the view has fetched from its own beacon node. */
+  async function setUpWithOwnData({ now = SLOT, msIntoSlot = DUE_MS } = {}) {
+    const context = await setUp({ now, msIntoSlot })
+    return { ...context, own: await context.view.getAttestationData(now, false) }
+  }
+
+  for (const { head, headSlot, isSupported } of [
+    { head: 'the previous slot’s block', headSlot: 99, isSupported: true },
+    { head: 'a block of the previous epoch', headSlot: 95, isSupported: false },
+    { head: 'a block of the next slot', headSlot: 101, isSupported: false },
+  ]) {
+    it(`${isSupported ? 'accepts' : 'rejects'} data whose head is ${head}`, async () => {
+      const { view, own } = await setUpWithOwnData()
+
+      view.onHead({ slot: slot(headSlot), block: root('other head') })
+
+      assert.equal(view.supports({ ...own, beaconBlockRoot: root('other head') }), isSupported)
+    })
+  }
+
+  it('accepts a head from the previous epoch if it is the target, as when the epoch has no block yet', async () => {
+    const { view, own } = await setUpWithOwnData()
+
+    view.onHead({ slot: slot(94), block: own.target.root })
+
+    assert.ok(view.supports({ ...own, beaconBlockRoot: own.target.root }))
   })
 
-  it('supports another known head, but no other source or target', async () => {
-    const { view } = await setUp(DUE)
-    const own = await view.getAttestationData(slot(100), false)
-    view.onHead({ slot: slot(99), block: root('other head') })
-    assert.ok(view.supports({ ...own, beaconBlockRoot: root('other head') }))
-    assert.ok(!view.supports({ ...own, source: { ...own.source, root: root('x') } }))
-    assert.ok(!view.supports({ ...own, target: { ...own.target, root: root('x') } }))
-    assert.ok(!view.supports({ ...own, slot: slot(99) }))
+  for (const checkpoint of ['source', 'target'] as const) {
+    it(`rejects data with another ${checkpoint} than its own`, async () => {
+      const { view, own } = await setUpWithOwnData()
+
+      const other = { ...own, [checkpoint]: { ...own[checkpoint], root: root('other') } }
+
+      assert.equal(view.supports(other), false)
+    })
+  }
+
+  it('rejects data of another slot', async () => {
+    const { view, own } = await setUpWithOwnData()
+
+    assert.equal(view.supports({ ...own, slot: slot(99) }), false)
   })
 
-  it('supports no older head before attestations are due, so a Byzantine member gains nothing by being first', async () => {
-    const { view, clock } = await setUp(DUE - 1)
-    const own = await view.getAttestationData(slot(100), false)
+  it('accepts an older head only once attestations are due, so a Byzantine member gains nothing by being first', async () => {
+    const { view, own, advanceTo } = await setUpWithOwnData({ msIntoSlot: DUE_MS - 1 })
     view.onHead({ slot: slot(99), block: root('older') })
+    const withOlderHead = { ...own, beaconBlockRoot: root('older') }
+    assert.equal(view.supports(withOlderHead), false)
 
-    const older = { ...own, beaconBlockRoot: root('older') }
-    assert.ok(!view.supports(older))
+    await advanceTo(DUE_MS)
 
-    await clock.advanceTo(100 * 12_000 + DUE)
-    assert.ok(view.supports(older))
+    assert.equal(view.supports(withOlderHead), true)
   })
 
-  it('supports index 1 (payload present) only for an older block, and only from Gloas on', async () => {
-    const { view, serve, clock } = await setUp()
+  // From Gloas on, an attestation's index is 1 if the payload of its head is present.
+  for (const { fork, index, head, isSupported } of [
+    { fork: 'Fulu', index: 0, head: 'the previous slot', isSupported: true },
+    { fork: 'Fulu', index: 1, head: 'the previous slot', isSupported: false },
+    { fork: 'Fulu', index: 1, head: 'the same slot', isSupported: false },
+    { fork: 'Gloas', index: 0, head: 'the previous slot', isSupported: true },
+    { fork: 'Gloas', index: 1, head: 'the previous slot', isSupported: true },
+    { fork: 'Gloas', index: 1, head: 'the same slot', isSupported: false },
+  ] as const) {
+    it(`${isSupported ? 'accepts' : 'rejects'} index ${index} in ${fork} for a head of ${head}`, async () => {
+      const now = fork === 'Gloas' ? FIRST_GLOAS_SLOT : SLOT
+      const { view, own } = await setUpWithOwnData({ now })
 
-    for (const [at, isSeparate] of [
-      [100, false],
-      [200, true],
-    ] as const) {
-      await clock.advanceTo(at * 12_000 + DUE)
-      serve(attestationData(at))
+      view.onHead({ slot: slot(now - 1), block: root('the previous slot') })
+      view.onHead({ slot: now, block: root('the same slot') })
 
-      const own = await view.getAttestationData(slot(at), false)
-      view.onHead({ slot: slot(at - 1), block: root('older') })
-      view.onHead({ slot: slot(at), block: root('of the slot') })
-      assert.equal(view.supports({ ...own, index: 1, beaconBlockRoot: root('older') }), isSeparate)
-      assert.ok(view.supports({ ...own, index: 0, beaconBlockRoot: root('older') }))
-      assert.ok(!view.supports({ ...own, index: 1, beaconBlockRoot: root('of the slot') }))
-    }
-  })
+      assert.equal(view.supports({ ...own, index, beaconBlockRoot: root(head) }), isSupported)
+    })
+  }
+})
 
-  it('supports no head from before the target or from after the slot', async () => {
-    const { view } = await setUp(DUE)
-    const own = await view.getAttestationData(slot(100), false)
-    view.onHead({ slot: slot(95), block: root('last epoch') })
-    view.onHead({ slot: slot(94), block: root('target') })
-    view.onHead({ slot: slot(101), block: root('next slot') })
-    assert.ok(!view.supports({ ...own, beaconBlockRoot: root('last epoch') }))
-    assert.ok(!view.supports({ ...own, beaconBlockRoot: root('next slot') }))
-    // No block of the epoch yet: its target is the head.
-    assert.ok(view.supports({ ...own, beaconBlockRoot: root('target') }))
-  })
+describe('BeaconView.hasBlock for a block that no head event has announced', () => {
+  const BLOCK = root('block')
 
-  it('looks up an unknown recent block with one request at a time, and notifies listeners once it is found', async () => {
-    const { view, headers, requests } = await setUp()
-    let changes = 0
-    view.onChange(() => changes++)
-    headers.set(root('missed'), slot(98))
-    headers.set(root('ancient'), slot(60))
-    for (const name of ['missed', 'missed', 'ancient', 'invented']) assert.ok(!view.hasBlock(root(name)))
+  it('looks it up with one request, however often it is asked meanwhile', async () => {
+    const { view, node } = await setUp()
+    node.slotsOfBlocks.set(BLOCK, slot(98))
+
+    assert.equal(view.hasBlock(BLOCK), false)
+    assert.equal(view.hasBlock(BLOCK), false)
     await settle()
-    assert.equal(requests.length, 3)
-    assert.equal(changes, 1)
-    assert.ok(view.hasBlock(root('missed')))
-    assert.ok(!view.hasBlock(root('ancient')))
-    assert.ok(!view.hasBlock(root('invented')))
+
+    assert.equal(node.headerRequests, 1)
   })
+
+  it('returns true and notifies its listeners once the beacon node has found a recent block', async (t) => {
+    const { view, node } = await setUp()
+    const listener = t.mock.fn()
+    view.onChange(listener)
+    node.slotsOfBlocks.set(BLOCK, slot(98))
+
+    view.hasBlock(BLOCK)
+    await settle()
+
+    assert.equal(view.hasBlock(BLOCK), true)
+    assert.equal(listener.mock.callCount(), 1)
+  })
+
+  for (const [reason, blockSlot] of Object.entries({ 'is 40 slots old': slot(60), 'does not exist': undefined })) {
+    it(`keeps returning false, and notifies no one, if the block ${reason}`, async (t) => {
+      const { view, node } = await setUp()
+      const listener = t.mock.fn()
+      view.onChange(listener)
+      if (blockSlot !== undefined) node.slotsOfBlocks.set(BLOCK, blockSlot)
+
+      assert.equal(view.hasBlock(BLOCK), false)
+      await settle()
+
+      assert.equal(node.headerRequests, 1)
+      assert.equal(view.hasBlock(BLOCK), false)
+      assert.equal(listener.mock.callCount(), 0)
+    })
+  }
+})
+
+it('BeaconView.prune forgets the attestation data of earlier slots, and keeps that of the given slot', async () => {
+  const { view } = await setUp()
+  const own = await view.getAttestationData(SLOT, false)
+
+  view.prune(SLOT)
+  assert.equal(view.supports(own), true)
+
+  view.prune(SLOT + 1)
+  assert.equal(view.supports(own), false)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { computeMaxFaulty } from '#client/cluster.ts'
-import type { MemberIndex, Milliseconds, ProducerId, Root } from '#common/ids.ts'
+import type { Milliseconds, ProducerId, Root } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
@@ -9,7 +9,7 @@ import { HeadChoice } from '#operator/duties/head-choice.ts'
 import { Partials } from '#operator/duties/partials.ts'
 import { DutyError } from '#operator/duties/reasons.ts'
 import { SlotClock, withDeadline } from '#operator/duties/time.ts'
-import type { SyncMessageDuty } from '#operator/duties/types.ts'
+import { DUTY_CODES, type SyncMessageDuty } from '#operator/duties/types.ts'
 import type { ShareSigner } from '#operator/ports/signer.ts'
 import { decodeDutyFrame, decodePartialBody, encodePartialFrame } from '#operator/protocol/messages/duty.ts'
 import { forkAt, getMessageRoot, getRequestRoot } from '#test/support/duty-messages.ts'
@@ -26,12 +26,17 @@ import {
 } from '#test/support/operator/duties.ts'
 import { Random } from '#test/support/simulation/random.ts'
 
+// A sync message signs the head, and needs no consensus. If members see different heads, they also sign the head that
+// most of them have signed, until one head has a quorum.
+
 const SLOT_MS = 12_000
 const SLOT = 100
 const START = SLOT * SLOT_MS
 /** When members sign at the latest. */
 const DUE = START + SLOT_MS / 3
+/** A member signs at most this many heads in a slot. */
 const MAX_HEADS = 3
+const DELAY_MS = 50
 
 /** A late block, its parent, and a sibling: what members can take for the head of a slot. */
 const BLOCKS = { parent: 99, late: 100, sibling: 100 } as const
@@ -49,10 +54,11 @@ const beacon = partialMock<BeaconNode>({
 const signingRootFor = (head: Root): Root => getMessageRoot({ type: 'sync-message', slot: slot(SLOT), head })
 
 /** Members of one cluster that exchange their real messages, each with its own view of the chain. */
-function cluster(size: number, delayMs: (from: number, to: number) => number = () => 50) {
+function createCluster(size: number, delayMs: (from: number, to: number) => number = () => DELAY_MS) {
   const clock = new TestClock()
   const time = new SlotClock(clock, spec)
-  const signatures = new Map<number, number>()
+  /** How many heads each member has signed. */
+  const signatureCounts = new Map<number, number>()
   const nodes = new Map<number, ReturnType<typeof start>>()
 
   function post(from: number, to: number, bytes: Uint8Array): void {
@@ -90,7 +96,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const view = new BeaconView({ beacon, time, log: silentLog })
     const signer = partialMock<ShareSigner>({
       async sign(request) {
-        signatures.set(self, (signatures.get(self) ?? 0) + 1)
+        signatureCounts.set(self, (signatureCounts.get(self) ?? 0) + 1)
         return keys.sign(member(self), getRequestRoot(request))
       },
     })
@@ -122,104 +128,115 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const { pool, keys } = testPool(from, size)
     const signingRoot = signingRootFor(root(head))
     const message = { root: signingRoot, signature: keys.sign(member(from), signingRoot), wanted: true }
-    post(from, to, encodePartialFrame({ poolId: pool.poolId, height: SLOT, duty: 4, protocol: pool.protocol }, message))
+    post(
+      from,
+      to,
+      encodePartialFrame(
+        { poolId: pool.poolId, height: SLOT, duty: DUTY_CODES['sync-message'], protocol: pool.protocol },
+        message,
+      ),
+    )
   }
 
-  return { clock, choose, sendForgedHead, signatures, nodes }
+  return { clock, choose, sendForgedHead, signatureCounts, nodes }
 }
 
 describe('HeadChoice', () => {
-  it('signs once and sends nothing else if all members see the same head', async () => {
-    const { clock, choose, signatures } = cluster(4)
+  it('finishes after one exchange, with one signature per member, if all members see the same head', async () => {
+    const { clock, choose, signatureCounts } = createCluster(4)
     await clock.advanceTo(DUE)
 
     const choices = [1, 2, 3, 4].map((self) => choose(self, 'late'))
-    await clock.advanceTo(DUE + 60)
+    await clock.advanceTo(DUE + DELAY_MS)
+
     assert.deepEqual(await Promise.all(choices), Array(4).fill(root('late')))
-    assert.deepEqual([...signatures.values()], [1, 1, 1, 1])
+    assert.deepEqual([...signatureCounts.values()], [1, 1, 1, 1])
   })
 
-  it('picks the head with the most signatures, and the newer one on a tie', async () => {
-    for (const [seen, expected] of [
-      [['late', 'parent', 'parent'], 'parent'],
-      [['late', 'late', 'parent', 'parent'], 'late'],
-    ] as const) {
-      const { clock, choose } = cluster(4)
+  for (const { title, headsSeen, winner } of [
+    { title: 'picks the head that most members see', headsSeen: ['late', 'parent', 'parent'], winner: 'parent' },
+    { title: 'picks the newer head on a tie', headsSeen: ['late', 'late', 'parent', 'parent'], winner: 'late' },
+  ] as const) {
+    it(title, async () => {
+      const { clock, choose } = createCluster(4)
       await clock.advanceTo(DUE)
 
-      const choices = seen.map((head, at) => choose(at + 1, head))
-      await clock.advanceTo(DUE + 200)
-      assert.deepEqual(await Promise.all(choices), Array(seen.length).fill(root(expected)))
-    }
-  })
+      const choices = headsSeen.map((head, index) => choose(index + 1, head))
+      await clock.advanceTo(DUE + 4 * DELAY_MS)
 
-  it('signs no block until the local beacon node has it', async () => {
-    const { clock, choose, nodes, signatures } = cluster(4)
+      assert.deepEqual(await Promise.all(choices), Array(headsSeen.length).fill(root(winner)))
+    })
+  }
+
+  it('signs the others’ head only once its own beacon node has that block', async () => {
+    const { clock, choose, nodes, signatureCounts } = createCluster(4)
+    const blocksKnownToMember3 = ['parent'] as const
     await clock.advanceTo(DUE)
-
-    const choices = [choose(1, 'late'), choose(2, 'late'), choose(3, 'parent', ['parent'])]
+    const choices = [choose(1, 'late'), choose(2, 'late'), choose(3, 'parent', blocksKnownToMember3)]
     await clock.advanceTo(DUE + 1_000)
-    assert.equal(signatures.get(3), 1)
+    assert.equal(signatureCounts.get(3), 1)
 
     nodes.get(3)?.view.onHead({ slot: slot(SLOT), block: root('late') })
-    await clock.advanceTo(DUE + 1_200)
+    await clock.advanceTo(DUE + 1_000 + 4 * DELAY_MS)
+
     assert.deepEqual(await Promise.all(choices), Array(3).fill(root('late')))
   })
 
-  it('finds a head in 300 schedules of delays and split views, with up to f silent or Byzantine members', async () => {
+  /** Runs a slot with random delays and views. Each faulty member is either silent, or signs arbitrary heads. */
+  async function runRandomSlot(random: Random) {
+    const size = random.pick([4, 7])
+    const getDelayMs = () => random.int(1, random.chance(0.1) ? 1_500 : 150)
+    const { clock, choose, sendForgedHead, signatureCounts } = createCluster(size, getDelayMs)
+    const members = random.shuffle(Array.from({ length: size }, (_, index) => index + 1))
+    const faulty = members.slice(0, computeMaxFaulty(size))
+    const honest = members.slice(computeMaxFaulty(size))
+    await clock.advanceTo(DUE)
+
+    const choices = honest.map((self) => choose(self, random.pick(ALL)))
+    const byzantine = faulty.filter(() => random.chance(0.7))
+
+    for (const from of byzantine) {
+      for (const to of honest)
+        for (let times = random.int(0, 3); times > 0; times--) sendForgedHead(from, to, random.pick(ALL))
+    }
+
+    await clock.advanceTo(START + SLOT_MS)
+
+    const winners = (await Promise.all(choices)).filter((head) => head !== undefined)
+    return { honest, byzantine, winners, mostSignatures: Math.max(...signatureCounts.values()) }
+  }
+
+  it('completes a signature with at most three heads per member, in 300 random slots with f faulty members', async () => {
     for (let seed = 1; seed <= 300; seed++) {
-      const random = new Random(seed)
-      const size = random.pick([4, 7])
-      const { clock, choose, sendForgedHead, signatures } = cluster(size, () =>
-        random.int(1, random.chance(0.1) ? 1_500 : 150),
-      )
-      const members = random.shuffle(Array.from({ length: size }, (_, at) => at + 1))
-      const bad = members.slice(0, computeMaxFaulty(size))
-      const honest = members.slice(computeMaxFaulty(size))
-      await clock.advanceTo(DUE)
+      const { honest, byzantine, winners, mostSignatures } = await runRandomSlot(new Random(seed))
 
-      const choices = honest.map((self) => choose(self, random.pick(ALL)))
-      const byzantine = bad.filter(() => random.chance(0.7))
+      assert.ok(mostSignatures <= MAX_HEADS, `seed ${seed}: a member has signed ${mostSignatures} heads`)
 
-      for (const from of byzantine) {
-        for (const to of honest)
-          for (let times = random.int(0, 3); times > 0; times--) sendForgedHead(from, to, random.pick(ALL))
+      if (byzantine.length > 0) {
+        // A Byzantine member may complete the quorum for only one member, which then publishes for all.
+        assert.ok(winners.length >= 1, `seed ${seed}: no member has finished`)
+      } else {
+        assert.equal(winners.length, honest.length, `seed ${seed}: members that have finished`)
+        assert.equal(new Set(winners).size, 1, `seed ${seed}: different winners`)
       }
-
-      await clock.advanceTo(START + SLOT_MS)
-
-      const won = await Promise.all(choices)
-      // A Byzantine member may complete the quorum for one member only. That member publishes for all.
-      const finished = won.filter((head) => head !== undefined)
-      assert.ok(finished.length >= (byzantine.length > 0 ? 1 : honest.length), `seed ${seed}: ${won}`)
-      assert.ok(byzantine.length > 0 || new Set(finished).size === 1, `seed ${seed}: ${won}`)
-      assert.ok(Math.max(...signatures.values()) <= MAX_HEADS, `seed ${seed}`)
     }
   })
 
-  it('keeps at most three heads of another member', async () => {
-    const { clock, choose, nodes } = cluster(4)
+  it('keeps only three heads of a member that signs 1,000', async () => {
+    const { clock, choose, nodes } = createCluster(4)
+    const { keys } = testPool(2)
     await clock.advanceTo(DUE)
     void choose(1, 'late')
+    const { heads, duty } = nodes.get(1) ?? assert.fail()
 
-    const node = nodes.get(1) ?? assert.fail()
-    const { keys } = testPool(2)
-
-    for (let i = 0; i < 1_000; i++) {
-      const signed = root(`nonsense ${i}`)
-      node.heads.receive(node.duty, 2 as MemberIndex, {
-        root: signed,
-        signature: keys.sign(member(2), signed),
-        wanted: false,
-      })
+    for (let count = 0; count < 1_000; count++) {
+      const nonsense = root(`nonsense ${count}`)
+      heads.receive(duty, member(2), { root: nonsense, signature: keys.sign(member(2), nonsense), wanted: false })
     }
 
+    // The error at the deadline says how many heads it holds: its own, and three of member 2.
     const { signal } = withDeadline(clock, DUE as Milliseconds, new AbortController().signal)
-    const missed = assert.rejects(node.heads.aggregate(node.duty, signal), {
-      code: 'TOO_FEW_PARTIALS',
-      message: /1 of 3 for one head, 4 heads/,
-    })
-    await clock.advanceTo(DUE + 1)
-    await missed
+    const failure = { code: 'TOO_FEW_PARTIALS', message: /1 of 3 for one head, 4 heads/ }
+    await Promise.all([assert.rejects(heads.aggregate(duty, signal), failure), clock.advanceTo(DUE + 1)])
   })
 })

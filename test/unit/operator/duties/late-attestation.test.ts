@@ -7,8 +7,7 @@ import { partialMock } from '#test/support/mock.ts'
 import { root, slot } from '#test/support/operator/duties.ts'
 
 const checkpoint = (epoch: number) => ({ epoch: epoch as Epoch, root: root(`checkpoint ${epoch}`) })
-const isNotFound = (reason: RegExp) => (error: unknown) =>
-  error instanceof BeaconError && error.code === 'NOT_FOUND' && reason.test(error.message)
+const notFound = (message: RegExp) => ({ constructor: BeaconError, code: 'NOT_FOUND', message })
 
 /** A node whose chain has a block in each slot up to the head, except those missed. Epochs have 32 slots. */
 function createChain({
@@ -42,59 +41,77 @@ function createChain({
   return { beacon, requests, chain }
 }
 
-describe('buildLateAttestation', () => {
-  it('returns the slot’s block, the epoch’s first block and the justified checkpoint, with few requests', async () => {
+// Some beacon nodes serve attestation data only for the current slot, so the operator builds it for a past slot itself.
+describe('buildLateAttestation for slot 100, in the epoch of slots 96 to 127', () => {
+  const SLOT = slot(100)
+  const EXPECTED = {
+    slot: SLOT,
+    index: 0,
+    beaconBlockRoot: root('block 100'),
+    source: checkpoint(2),
+    target: { epoch: 3, root: root('block 96') },
+  }
+
+  it('votes for the slot’s block, with the epoch’s first block as target and the justified checkpoint as source', async () => {
+    const { beacon } = createChain({ head: 110 })
+
+    assert.deepEqual(await buildLateAttestation(beacon, SLOT), EXPECTED)
+  })
+
+  it('needs five requests if no slot was missed', async () => {
     const { beacon, requests } = createChain({ head: 110 })
-    assert.deepEqual(await buildLateAttestation(beacon, slot(100)), {
-      slot: 100,
-      index: 0,
-      beaconBlockRoot: root('block 100'),
-      source: checkpoint(2),
-      target: { epoch: 3, root: root('block 96') },
-    })
+
+    await buildLateAttestation(beacon, SLOT)
+
     assert.equal(requests.length, 5)
   })
 
-  it('keeps the same source once the next epoch has begun', async () => {
-    const within = await buildLateAttestation(createChain({ head: 127 }).beacon, slot(120))
-    assert.deepEqual(await buildLateAttestation(createChain({ head: 130 }).beacon, slot(120)), within)
+  it('keeps the same source after the next epoch has justified a newer checkpoint', async () => {
+    const { beacon } = createChain({ head: 130 })
+
+    assert.deepEqual(await buildLateAttestation(beacon, SLOT), EXPECTED)
   })
 
-  it('uses earlier blocks if slots were missed', async () => {
+  it('uses the latest earlier blocks if the slot and the epoch’s first slot were missed', async () => {
     const { beacon } = createChain({ head: 110, missed: [95, 96, 99, 100] })
-    const { beaconBlockRoot, target } = await buildLateAttestation(beacon, slot(100))
-    assert.deepEqual(beaconBlockRoot, root('block 98'))
-    assert.deepEqual(target.root, root('block 94'))
 
-    const quiet = await buildLateAttestation(createChain({ head: 97 }).beacon, slot(100))
-    assert.equal(quiet.beaconBlockRoot, root('block 97'))
+    const { beaconBlockRoot, target } = await buildLateAttestation(beacon, SLOT)
+
+    assert.equal(beaconBlockRoot, root('block 98'))
+    assert.equal(target.root, root('block 94'))
   })
 
-  it('throws if the source is not known yet, if it is too late, or if the head is optimistic', async () => {
-    await assert.rejects(
-      buildLateAttestation(createChain({ head: 95 }).beacon, slot(100)),
-      isNotFound(/no block of its epoch yet/),
-    )
-    await assert.rejects(
-      buildLateAttestation(createChain({ head: 160 }).beacon, slot(100)),
-      isNotFound(/no block after epoch 4 includes it/),
-    )
-    await assert.rejects(
-      buildLateAttestation(createChain({ head: 110, isOptimistic: true }).beacon, slot(100)),
-      isNotFound(/not verified the head/),
-    )
+  it('votes for the head if the chain has had no block since slot 97', async () => {
+    const { beacon } = createChain({ head: 97 })
+
+    const { beaconBlockRoot } = await buildLateAttestation(beacon, SLOT)
+
+    assert.equal(beaconBlockRoot, root('block 97'))
   })
 
-  it('throws if the head changes between its requests', async () => {
+  for (const { condition, chain, message } of [
+    { condition: 'the head is still in the previous epoch', chain: { head: 95 }, message: /no block of its epoch yet/ },
+    { condition: 'the head is two epochs later', chain: { head: 160 }, message: /no block after epoch 4 includes it/ },
+    { condition: 'the head is optimistic', chain: { head: 110, isOptimistic: true }, message: /not verified the head/ },
+  ]) {
+    it(`throws if ${condition}`, async () => {
+      const { beacon } = createChain(chain)
+
+      await assert.rejects(buildLateAttestation(beacon, SLOT), notFound(message))
+    })
+  }
+
+  it('throws if the head moves into the next epoch between its requests, and succeeds when it is called again', async () => {
     const { beacon, chain } = createChain({ head: 127 })
-    const moving: BeaconNode = {
+    const withMovingHead: BeaconNode = {
       ...beacon,
       getFinality: (signal) => {
         chain.head = 128
         return beacon.getFinality(signal)
       },
     }
-    await assert.rejects(buildLateAttestation(moving, slot(120)), isNotFound(/the head changed during the requests/))
-    assert.deepEqual((await buildLateAttestation(beacon, slot(120))).source, checkpoint(2))
+
+    await assert.rejects(buildLateAttestation(withMovingHead, SLOT), notFound(/the head changed during the requests/))
+    assert.deepEqual(await buildLateAttestation(withMovingHead, SLOT), EXPECTED)
   })
 })

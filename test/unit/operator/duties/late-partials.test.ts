@@ -25,7 +25,11 @@ const sign = (index: number, signed = ROOT): PartialSignature =>
   signDutyWith(secrets[index - 1] ?? assert.fail(), signed)
 const toPartial = (point: typeof NobleG2.BASE) => `0x${point.toHex(false)}` as PartialSignature
 
-/** Has all members sign in the order of their indices, with real keys. So the members from 12 on are late. */
+/**
+ * Delivers the partial signatures of members 1 to 16 in that order, with real keys. The first 11 make the group
+ * signature. The other five are late, and are verified only to credit their members for their pay.
+ * @param forged What some members send in place of their valid signature, by member index.
+ */
 async function collect(t: TestContext, forged: Readonly<Record<number, string>> = {}) {
   const clock = new TestClock()
   const { log, lines } = recordingLog()
@@ -56,17 +60,24 @@ async function collect(t: TestContext, forged: Readonly<Record<number, string>> 
 
   await clock.advanceTo(1_000)
   return {
-    uncounted: pool.members.flatMap((producer, at) => (signers.includes(producer) ? [] : [at + 1])),
+    uncredited: pool.members.flatMap((producer, at) => (signers.includes(producer) ? [] : [at + 1])),
     blamed: lines.map(({ data }) => data.member),
-    calls: [scheme.verify.mock.callCount(), scheme.verifyEach.mock.callCount()],
+    singleVerifications: scheme.verify.mock.callCount(),
+    batchVerifications: scheme.verifyEach.mock.callCount(),
   }
 }
 
 describe('the five late partial signatures of a cluster of 16', () => {
-  it('are verified as one batch, beside the group signature', async (t) => {
-    assert.deepEqual(await collect(t), { uncounted: [], blamed: [], calls: [1, 1] })
+  it('are all credited after one batch verification, in addition to that of the group signature', async (t) => {
+    const { uncredited, blamed, singleVerifications, batchVerifications } = await collect(t)
+
+    assert.deepEqual(uncredited, [])
+    assert.deepEqual(blamed, [])
+    assert.equal(singleVerifications, 1)
+    assert.equal(batchVerifications, 1)
   })
 
+  /** Returns a member's valid signature plus a point. */
   const shift = (index: number, by: typeof NobleG2.BASE) => toPartial(NobleG2.fromHex(sign(index).slice(2)).add(by))
   const FORGERIES: Readonly<Record<string, Readonly<Record<number, string>>>> = {
     'a signature of another root': { 13: sign(13, root('other')) },
@@ -78,10 +89,12 @@ describe('the five late partial signatures of a cluster of 16', () => {
   }
 
   for (const [name, forged] of Object.entries(FORGERIES)) {
-    it(`count for the honest members alone, beside ${name}`, async (t) => {
-      const { uncounted, blamed } = await collect(t, forged)
+    it(`are credited only to the honest members, and each forger is blamed, if they include ${name}`, async (t) => {
       const forgers = Object.keys(forged).map(Number)
-      assert.deepEqual(uncounted, forgers)
+
+      const { uncredited, blamed } = await collect(t, forged)
+
+      assert.deepEqual(uncredited, forgers)
       assert.deepEqual(blamed, forgers)
     })
   }

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { PartialSignature } from '#common/ids.ts'
 import { Partials } from '#operator/duties/partials.ts'
 import { DutyError } from '#operator/duties/reasons.ts'
-import { decodeDutyFrame, decodePartialBody } from '#operator/protocol/messages/duty.ts'
+import { decodeDutyFrame, decodePartialBody, type PartialMessage } from '#operator/protocol/messages/duty.ts'
 import {
   attestationDuty,
   crypto,
@@ -11,18 +11,32 @@ import {
   recordingLog,
   recordingNetwork,
   root,
+  type Sent,
   settle,
   TestClock,
   testPool,
 } from '#test/support/operator/duties.ts'
 
-function setUp(size = 4) {
+const OWN_ROOT = root('own')
+const OTHER_ROOT = root('other')
+const INVALID_SIGNATURE = `0x${'13'.repeat(192)}` as PartialSignature
+const BAD_PARTIAL_WARNING = 'a cluster member sent a bad partial signature'
+const RESEND_MS = 100
+const MAX_RESEND_MS = 400
+/** For this long after its own signature, a member credits the others for theirs. That decides their pay. */
+const GRACE_MS = 1_000
+
+/** Members are numbered from 1, and their producer ids from 11. */
+const toProducer = (member: number): number => 10 + member
+const isRequest = ({ bytes }: Sent): boolean => decodePartialBody(decodeDutyFrame(bytes).body).wanted
+
+/** Returns the collector of member 1 for one attestation. A cluster of 4 has a threshold of 3. */
+function setUp({ size = 4 } = {}) {
   const { pool, keys } = testPool(1, size)
   const clock = new TestClock()
   const { sender, sent } = recordingNetwork()
   const { log, lines } = recordingLog()
-  let combinations = 0
-  const counts = { verifications: 0, suspicions: 0 }
+  const counts = { verifications: 0, combinations: 0, suspectedDoubleVotes: 0 }
   const scheme: typeof crypto.scheme = {
     ...crypto.scheme,
     verify(...args) {
@@ -30,271 +44,357 @@ function setUp(size = 4) {
       return crypto.scheme.verify(...args)
     },
     combine(partials, threshold) {
-      combinations += 1
+      counts.combinations += 1
       return crypto.scheme.combine(partials, threshold)
     },
   }
-  const signers: (readonly number[])[] = []
-  const participationObserver = { onSigned: (_: unknown, members: readonly number[]) => void signers.push(members) }
+  /** Has an entry for each time that the collector reports which producers have signed. */
+  const credited: (readonly number[])[] = []
   const partials = new Partials({
     clock,
     sender,
     scheme,
-    participationObserver,
-    metrics: { doubleVoteSuspected: () => void counts.suspicions++ },
+    participationObserver: { onSigned: (_, producers) => void credited.push(producers) },
+    metrics: { doubleVoteSuspected: () => void counts.suspectedDoubleVotes++ },
     log,
-    resendMs: 100,
-    maxResendMs: 400,
-    graceMs: 1_000,
+    resendMs: RESEND_MS,
+    maxResendMs: MAX_RESEND_MS,
+    graceMs: GRACE_MS,
   })
   const duty = attestationDuty(pool)
-  const controller = new AbortController()
-  const from = (index: number, name = 'root', signature = keys.sign(member(index), root(name)), wanted = false): void =>
-    partials.receive(duty, member(index), { root: root(name), signature, wanted })
-
-  const share = (): void => {
-    partials.share(duty, { root: root('root'), partial: keys.sign(member(1), root('root')) }, controller.signal)
-  }
+  const deadline = new AbortController()
 
   return {
-    counts,
-    signers,
-    keys,
-    pool,
     partials,
     duty,
-    controller,
+    keys,
     clock,
+    deadline,
+    counts,
+    credited,
     sent,
     lines,
-    from,
-    share,
-    combinations: () => combinations,
+    listWarnings: () => lines.filter(({ level }) => level === 'warn'),
+    shareOwn: () => partials.share(duty, { root: OWN_ROOT, partial: keys.sign(member(1), OWN_ROOT) }, deadline.signal),
+    aggregate: () => partials.aggregate(duty, deadline.signal),
+    /** Delivers a partial signature from each of these members. Unless it is changed, it is valid and for `OWN_ROOT`. */
+    receiveFrom(members: readonly number[], change: Partial<PartialMessage> = {}): void {
+      for (const from of members.map(member)) {
+        const signature = keys.sign(from, change.root ?? OWN_ROOT)
+        partials.receive(duty, from, { root: OWN_ROOT, signature, wanted: false, ...change })
+      }
+    },
   }
 }
 
-describe('Partials', () => {
-  it('combines the group signature at the threshold, without waiting for the last member', async () => {
-    const { partials, duty, pool, controller, from, share, combinations } = setUp()
-    const signature = partials.aggregate(duty, controller.signal)
-    share()
-    from(2)
-    from(4)
-    assert.ok(crypto.scheme.verify(pool.publicKey, root('root'), await signature))
-    assert.equal(combinations(), 1)
+describe('Partials, combining a signature', () => {
+  it('combines the group signature once 3 of 4 members have signed, without waiting for the last', async () => {
+    const { aggregate, shareOwn, receiveFrom, duty, counts } = setUp()
+    const signature = aggregate()
+
+    shareOwn()
+    receiveFrom([2, 4])
+
+    assert.ok(crypto.scheme.verify(duty.pool.publicKey, OWN_ROOT, await signature))
+    assert.equal(counts.combinations, 1)
   })
 
-  it('keeps partial signatures that arrive before its own', async () => {
-    const { partials, duty, controller, from, share, combinations } = setUp()
-    for (const index of [2, 3, 4]) from(index)
-    assert.equal(combinations(), 0)
+  it('keeps partial signatures that arrive early, and combines them only once it has signed itself', async () => {
+    const { aggregate, shareOwn, receiveFrom, counts } = setUp()
+    receiveFrom([2, 3, 4])
+    assert.equal(counts.combinations, 0)
 
-    share()
-    await partials.aggregate(duty, controller.signal)
-    assert.equal(combinations(), 1)
+    shareOwn()
+    await aggregate()
+
+    assert.equal(counts.combinations, 1)
   })
 
-  it('does not count a partial signature of another root', async () => {
-    const { partials, duty, controller, from, share } = setUp()
-    share()
-    from(2, 'other')
-    from(3)
+  it('does not count a partial signature of another root towards the threshold', async () => {
+    const { aggregate, shareOwn, receiveFrom, deadline } = setUp()
+    shareOwn()
+    receiveFrom([2], { root: OTHER_ROOT })
+    receiveFrom([3])
 
-    const signature = partials.aggregate(duty, controller.signal)
-    controller.abort()
-    await assert.rejects(
-      signature,
-      (failure) =>
-        failure instanceof DutyError && failure.code === 'TOO_FEW_PARTIALS' && /2 of 3/.test(failure.message),
-    )
+    const signature = aggregate()
+    deadline.abort()
+
+    await assert.rejects(signature, { constructor: DutyError, code: 'TOO_FEW_PARTIALS', message: /2 of 3/ })
   })
+})
 
-  it('drops and logs an invalid partial signature, and ignores its sender from then on', async () => {
-    const { partials, duty, controller, clock, from, share, lines, combinations } = setUp()
-    share()
-    from(2, 'root', `0x${'13'.repeat(192)}` as PartialSignature)
-    from(3)
-    await clock.advanceTo(5)
-    assert.deepEqual(
-      lines.map(({ message, data }) => [message, data.member, data.producer]),
-      [['a cluster member sent a bad partial signature', 2, 12]],
-    )
-
-    const before = combinations()
-    for (let i = 0; i < 10; i++) from(2, 'root', `0x${i.toString().repeat(384)}` as PartialSignature)
-    assert.equal(combinations(), before)
-
-    from(4)
-    await partials.aggregate(duty, controller.signal)
-  })
-
-  it('requests missing partial signatures with backoff until it has enough', async () => {
-    const { clock, sent, share, from } = setUp()
-    share()
-
-    const wanted = (): number =>
-      sent.filter(({ bytes }) => decodePartialBody(decodeDutyFrame(bytes).body).wanted).length
-    assert.equal(sent.length, 3)
-    assert.equal(wanted(), 0)
-
-    await clock.advanceTo(100)
-    assert.equal(wanted(), 3)
-
-    await clock.advanceTo(1_500) // 300, 700, 1,100, 1,500: at most 400 apart
-    assert.equal(wanted(), 15)
-
-    from(2)
-    from(3)
-    await clock.advanceTo(10_000)
-    assert.equal(wanted(), 15)
-  })
-
-  it('resends its own partial signature on request, a bounded number of times', () => {
-    const { sent, share, from, pool } = setUp()
-    share()
-    sent.length = 0
-    for (let i = 0; i < 1_000; i++) from(3, 'root', undefined, true)
-    assert.ok(sent.length > 0 && sent.length <= 64)
-    assert.ok(
-      sent.every(({ to, bytes }) => to === pool.members[2] && !decodePartialBody(decodeDutyFrame(bytes).body).wanted),
-    )
-  })
-
-  it('reports members whose valid partial signatures arrive within the grace period', async () => {
-    const { clock, from, share, signers, lines } = setUp(7)
-    share()
-    for (const index of [2, 3, 4, 5]) from(index)
-    await clock.advanceTo(5) // complete with five of seven
-    from(6, 'root', `0x${'13'.repeat(192)}` as PartialSignature)
-    await clock.advanceTo(999)
-    from(7)
-    assert.deepEqual(signers, [])
-
-    await clock.advanceTo(1_000)
-    assert.deepEqual(signers, [[11, 12, 13, 14, 15, 17]])
-    assert.deepEqual(
-      lines.map(({ data }) => data.producer),
-      [16],
-    )
-
-    from(6)
-    await clock.advanceTo(10_000)
-    assert.equal(signers.length, 1)
-  })
-
-  it('does not report a member whose partial signature arrives after the grace period', async () => {
-    const { clock, from, share, signers } = setUp()
-    share()
-    for (const index of [2, 3]) from(index)
-    await clock.advanceTo(1_000)
-    from(4)
-    await clock.advanceTo(10_000)
-    assert.deepEqual(signers, [[11, 12, 13]])
-  })
-
-  it('resends its partial signature to all members on demand, also once the group signature is complete', () => {
-    const { partials, duty, from, share, sent } = setUp()
-    share()
-    for (const index of [2, 3]) from(index)
-
-    const first = sent.splice(0)
-    partials.resend(duty)
-    assert.deepEqual(sent, first)
-  })
-
-  it('prunes past slots', async () => {
-    const { partials, duty, controller, from, share, sent, clock } = setUp()
-    share()
-    partials.prune(() => 101)
-    await clock.advanceTo(1_000)
-    sent.length = 0
-    from(2, 'root', undefined, true)
+describe('Partials, after member 2 has sent an invalid partial signature and member 3 a valid one', () => {
+  async function setUpWithInvalidPartial() {
+    const context = setUp()
+    context.shareOwn()
+    context.receiveFrom([2], { signature: INVALID_SIGNATURE })
+    context.receiveFrom([3])
     await settle()
-    assert.equal(sent.length, 0)
+    return context
+  }
 
-    const signature = partials.aggregate(duty, controller.signal)
-    controller.abort()
+  it('logs member 2 and its producer', async () => {
+    const { lines } = await setUpWithInvalidPartial()
+
+    assert.equal(lines.length, 1)
+    assert.partialDeepStrictEqual(lines[0], {
+      message: BAD_PARTIAL_WARNING,
+      data: { member: 2, producer: toProducer(2) },
+    })
+  })
+
+  it('spends no more work on further signatures of member 2', async () => {
+    const { receiveFrom, counts } = await setUpWithInvalidPartial()
+    const combinationsBefore = counts.combinations
+
+    for (const digit of '0123456789') receiveFrom([2], { signature: `0x${digit.repeat(384)}` as PartialSignature })
+
+    assert.equal(counts.combinations, combinationsBefore)
+  })
+
+  it('still completes the signature when member 4 signs', async () => {
+    const { receiveFrom, aggregate } = await setUpWithInvalidPartial()
+
+    receiveFrom([4])
+
+    await assert.doesNotReject(aggregate())
+  })
+})
+
+describe('Partials, resending', () => {
+  const OTHER_MEMBERS = 3
+
+  it('first sends its partial signature to each other member without requesting theirs', () => {
+    const { shareOwn, sent } = setUp()
+
+    shareOwn()
+
+    assert.equal(sent.length, OTHER_MEMBERS)
+    assert.deepEqual(sent.filter(isRequest), [])
+  })
+
+  it('requests the missing partial signatures after 100 ms, and doubles the delay up to 400 ms', async () => {
+    const { shareOwn, sent, clock } = setUp()
+    const requestTimes = [100, 300, 700, 1_100, 1_500]
+    shareOwn()
+
+    for (const [earlierRequests, time] of requestTimes.entries()) {
+      await clock.advanceTo(time)
+      assert.equal(sent.filter(isRequest).length, (earlierRequests + 1) * OTHER_MEMBERS, `requests after ${time} ms`)
+    }
+  })
+
+  it('stops requesting once it has enough partial signatures', async () => {
+    const { shareOwn, receiveFrom, sent, clock } = setUp()
+    shareOwn()
+    await clock.advanceTo(RESEND_MS)
+    sent.length = 0
+
+    receiveFrom([2, 3])
+    await clock.advanceTo(10_000)
+
+    assert.deepEqual(sent.filter(isRequest), [])
+  })
+
+  it('answers at most 64 of a member’s 1,000 requests, only to that member and without requesting back', () => {
+    const { shareOwn, receiveFrom, sent } = setUp()
+    shareOwn()
+    sent.length = 0
+
+    for (let count = 0; count < 1_000; count++) receiveFrom([3], { wanted: true })
+
+    assert.ok(sent.length > 0 && sent.length <= 64, `${sent.length} answers`)
+    assert.ok(sent.every(({ to }) => to === toProducer(3)))
+    assert.deepEqual(sent.filter(isRequest), [])
+  })
+
+  it('sends its partial signature to all members again on demand, even after the group signature is complete', () => {
+    const { partials, duty, shareOwn, receiveFrom, sent } = setUp()
+    shareOwn()
+    receiveFrom([2, 3])
+    const firstBroadcast = sent.splice(0)
+
+    partials.resend(duty)
+
+    assert.deepEqual(sent, firstBroadcast)
+  })
+})
+
+describe('Partials, crediting members for their pay', () => {
+  it('credits a member that signs after the threshold but within the grace period, when that period ends', async () => {
+    const { shareOwn, receiveFrom, clock, credited } = setUp()
+    shareOwn()
+    receiveFrom([2, 3])
+
+    await clock.advanceTo(GRACE_MS - 1)
+    receiveFrom([4])
+    assert.deepEqual(credited, [])
+
+    await clock.advanceTo(GRACE_MS)
+    assert.deepEqual(credited, [[1, 2, 3, 4].map(toProducer)])
+  })
+
+  it('logs a member whose late signature is invalid, and credits only the others', async () => {
+    const { shareOwn, receiveFrom, clock, credited, lines } = setUp({ size: 7 })
+    shareOwn()
+    receiveFrom([2, 3, 4, 5])
+    await settle()
+
+    receiveFrom([6], { signature: INVALID_SIGNATURE })
+    receiveFrom([7])
+    await clock.advanceTo(GRACE_MS)
+
+    const blamedProducers = lines.map(({ data }) => data.producer)
+    assert.deepEqual(blamedProducers, [toProducer(6)])
+    assert.deepEqual(credited, [[1, 2, 3, 4, 5, 7].map(toProducer)])
+  })
+
+  it('does not credit a member that signs after the grace period, and reports no second time', async () => {
+    const { shareOwn, receiveFrom, clock, credited } = setUp()
+    shareOwn()
+    receiveFrom([2, 3])
+    await clock.advanceTo(GRACE_MS)
+
+    receiveFrom([4])
+    await clock.advanceTo(10_000)
+
+    assert.deepEqual(credited, [[1, 2, 3].map(toProducer)])
+  })
+})
+
+describe('Partials, after it has pruned the slot of a duty that it has signed', () => {
+  function setUpPruned() {
+    const context = setUp()
+    context.shareOwn()
+    context.partials.prune(() => context.duty.slot + 1)
+    context.sent.length = 0
+    return context
+  }
+
+  it('stops requesting the missing partial signatures', async () => {
+    const { clock, sent } = setUpPruned()
+
+    await clock.advanceTo(10_000)
+
+    assert.deepEqual(sent, [])
+  })
+
+  it('no longer answers a request for its partial signature', async () => {
+    const { receiveFrom, sent } = setUpPruned()
+
+    receiveFrom([2], { wanted: true })
+    await settle()
+
+    assert.deepEqual(sent, [])
+  })
+
+  it('no longer counts its own partial signature towards the threshold', async () => {
+    const { receiveFrom, aggregate, deadline } = setUpPruned()
+    receiveFrom([2, 3])
+
+    const signature = aggregate()
+    deadline.abort()
+
     await assert.rejects(signature, DutyError)
   })
 })
 
-describe('Partials in a cluster of 16 that is split between two attestations', () => {
+// Six colluders could complete the threshold of 11 for both attestations, which would get the validator slashed.
+describe('Partials in a cluster of 16 whose ten honest members are split between two attestations', () => {
   const OWN_HALF = [2, 3, 4, 5]
   const OTHER_HALF = [6, 7, 8, 9, 10]
   const COLLUDERS = [11, 12, 13, 14, 15, 16]
-  const getWarnings = ({ lines }: ReturnType<typeof setUp>) => lines.filter(({ level }) => level === 'warn')
 
   for (const arrival of ['before its own', 'after its own', 'after the grace period']) {
-    for (const isWithheld of [true, false]) {
-      it(`warns once if five other votes arrive ${arrival}, and the colluders ${isWithheld ? 'withhold' : 'send'} theirs`, async () => {
-        const node = setUp(16)
+    for (const [behavior, ownSigners] of Object.entries({ withhold: OWN_HALF, send: [...OWN_HALF, ...COLLUDERS] })) {
+      it(`warns of a double vote if five other votes arrive ${arrival}, and the colluders ${behavior} theirs`, async () => {
+        const { shareOwn, receiveFrom, clock, counts, listWarnings } = setUp({ size: 16 })
+        const receiveOtherVotes = () => receiveFrom(OTHER_HALF, { root: OTHER_ROOT })
 
-        const voteOther = () => {
-          for (const index of [...OTHER_HALF, ...OTHER_HALF]) node.from(index, 'other')
-        }
+        if (arrival === 'before its own') receiveOtherVotes()
+        shareOwn()
+        if (arrival === 'after its own') receiveOtherVotes()
+        receiveFrom(ownSigners)
+        await clock.advanceTo(2 * GRACE_MS)
+        if (arrival === 'after the grace period') receiveOtherVotes()
 
-        if (arrival === 'before its own') voteOther()
-        node.share()
-        if (arrival === 'after its own') voteOther()
-        for (const index of isWithheld ? OWN_HALF : [...OWN_HALF, ...COLLUDERS]) node.from(index)
-        await node.clock.advanceTo(2_000)
-        if (arrival === 'after the grace period') voteOther()
-        assert.equal(node.counts.suspicions, 1)
-
-        node.from(16, 'other')
-        assert.deepEqual(
-          getWarnings(node).map(({ message, data }) => [message.split(':')[0], data.otherRoot, data.otherSigners]),
-          [['possible double vote', root('other'), '16,17,18,19,20']],
-        )
-        // The warning does not stop the duty.
-        if (!isWithheld) await node.partials.aggregate(node.duty, node.controller.signal)
+        const [warning] = listWarnings()
+        assert.match(warning?.message ?? '', /^possible double vote:/)
+        assert.equal(warning?.data.otherRoot, OTHER_ROOT)
+        assert.equal(warning?.data.otherSigners, OTHER_HALF.map(toProducer).join())
+        assert.equal(counts.suspectedDoubleVotes, 1)
       })
     }
   }
 
-  it('neither warns nor blames if only four members agree on another root', async () => {
-    const node = setUp(16)
-    node.share()
-    for (const index of OTHER_HALF) node.from(index, index === 6 ? 'third' : 'other')
-    for (const index of [...OWN_HALF, ...COLLUDERS]) node.from(index)
-    await node.clock.advanceTo(2_000)
-    assert.deepEqual(getWarnings(node), [])
-    assert.equal(node.counts.suspicions, 0)
+  it('warns only once, even if the other votes are repeated and a sixth arrives', () => {
+    const { shareOwn, receiveFrom, counts, listWarnings } = setUp({ size: 16 })
+    shareOwn()
+
+    receiveFrom([...OTHER_HALF, ...OTHER_HALF, 16], { root: OTHER_ROOT })
+
+    assert.equal(listWarnings().length, 1)
+    assert.equal(counts.suspectedDoubleVotes, 1)
   })
 
-  it('does not count an invalid signature as a vote, and blames its sender', () => {
-    const node = setUp(16)
-    node.share()
-    node.from(6, 'other', node.keys.sign(member(7), root('other')))
-    for (const index of OTHER_HALF.slice(1)) node.from(index, 'other')
-    assert.deepEqual(
-      getWarnings(node).map(({ message, data }) => [message, data.member]),
-      [['a cluster member sent a bad partial signature', 6]],
-    )
+  it('still completes its own attestation after the warning', async () => {
+    const { shareOwn, receiveFrom, aggregate, counts } = setUp({ size: 16 })
+    shareOwn()
+    receiveFrom(OTHER_HALF, { root: OTHER_ROOT })
+    assert.equal(counts.suspectedDoubleVotes, 1)
+
+    receiveFrom([...OWN_HALF, ...COLLUDERS])
+
+    await assert.doesNotReject(aggregate())
   })
 
-  it('verifies and logs one other vote of each member, however many it sends', () => {
-    const { share, from, keys, counts, lines } = setUp(16)
-    share()
+  it('does not warn if only four members agree on another root', async () => {
+    const { shareOwn, receiveFrom, clock, counts, listWarnings } = setUp({ size: 16 })
+    shareOwn()
 
-    for (let i = 0; i < 50; i++) {
-      from(6, `other ${i}`)
-      from(7, `other ${i}`, keys.sign(member(7), root('invalid')))
+    receiveFrom([6], { root: root('third') })
+    receiveFrom([7, 8, 9, 10], { root: OTHER_ROOT })
+    receiveFrom([...OWN_HALF, ...COLLUDERS])
+    await clock.advanceTo(2 * GRACE_MS)
+
+    assert.deepEqual(listWarnings(), [])
+    assert.equal(counts.suspectedDoubleVotes, 0)
+  })
+
+  it('blames the sender instead of suspecting a double vote if one of the five other votes is forged', () => {
+    const { shareOwn, receiveFrom, keys, listWarnings } = setUp({ size: 16 })
+    const signatureOfMember7 = keys.sign(member(7), OTHER_ROOT)
+    shareOwn()
+
+    receiveFrom([6], { root: OTHER_ROOT, signature: signatureOfMember7 })
+    receiveFrom([7, 8, 9, 10], { root: OTHER_ROOT })
+
+    assert.equal(listWarnings().length, 1)
+    assert.partialDeepStrictEqual(listWarnings()[0], { message: BAD_PARTIAL_WARNING, data: { member: 6 } })
+  })
+
+  it('verifies and logs only one other vote of each member, even if two members send 50 each', () => {
+    const { shareOwn, receiveFrom, keys, counts, lines } = setUp({ size: 16 })
+    const signatureOfWrongRoot = keys.sign(member(7), root('wrong'))
+    shareOwn()
+
+    for (let count = 0; count < 50; count++) {
+      receiveFrom([6], { root: root(`other ${count}`) })
+      receiveFrom([7], { root: root(`other ${count}`), signature: signatureOfWrongRoot })
     }
 
-    assert.deepEqual(counts, { verifications: 2, suspicions: 0 })
+    assert.equal(counts.verifications, 2)
+    assert.equal(counts.suspectedDoubleVotes, 0)
     assert.equal(lines.length, 2)
   })
 
-  it('does not warn of different blocks, which honest members may sign', () => {
-    const { partials, duty, keys, controller, lines } = setUp(16)
+  it('does not warn of a split between two blocks, because honest members may sign different ones', () => {
+    const { partials, duty, keys, deadline, lines } = setUp({ size: 16 })
     const proposal = { ...duty, type: 'proposal' } as const
-    partials.share(proposal, { root: root('root'), partial: keys.sign(member(1), root('root')) }, controller.signal)
+    partials.share(proposal, { root: OWN_ROOT, partial: keys.sign(member(1), OWN_ROOT) }, deadline.signal)
 
-    for (const index of OTHER_HALF) {
-      const signature = keys.sign(member(index), root('other'))
-      partials.receive(proposal, member(index), { root: root('other'), signature, wanted: false })
-    }
+    for (const from of OTHER_HALF.map(member))
+      partials.receive(proposal, from, { root: OTHER_ROOT, signature: keys.sign(from, OTHER_ROOT), wanted: false })
 
     assert.deepEqual(lines, [])
   })

@@ -9,158 +9,161 @@ import type { HeadChoice } from '#operator/duties/head-choice.ts'
 import type { Partials } from '#operator/duties/partials.ts'
 import { createDutyRouter } from '#operator/duties/router.ts'
 import { DUTY_CODES } from '#operator/duties/types.ts'
+import type { Offer } from '#operator/protocol/messages/block.ts'
 import {
   type DutyAddress,
   encodeOfferFrame,
   encodePartialFrame,
   encodeQbftFrame,
 } from '#operator/protocol/messages/duty.ts'
-import type { QbftMessage } from '#operator/protocol/qbft/types.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { recordingLog, recordingMetrics, root, testPool } from '#test/support/operator/duties.ts'
 
+// This node is member 1 of a pool whose members are the producers 11 to 14.
 const { pool } = testPool()
-const signature = `0x${'11'.repeat(192)}` as PartialSignature
-const decided: QbftMessage = { kind: 'decided', proof: [], value: new Uint8Array(3) }
-const instance = (change: Partial<DutyAddress> = {}) => ({
-  poolId: 5,
-  height: 100,
+const OWN_PRODUCER = 11
+const SENDER = { producer: 12, member: 2 }
+const CURRENT_SLOT = 100
+const UNKNOWN_POOL = pool.poolId + 1
+
+const createAddress = (change: Partial<DutyAddress>): DutyAddress => ({
+  poolId: pool.poolId,
+  height: CURRENT_SLOT,
   duty: DUTY_CODES.attestation,
-  protocol: 1,
+  protocol: pool.protocol,
   ...change,
 })
 
+// Each of these returns a frame for this pool's attestation in the current slot, unless its address is changed.
+const qbftFrame = (change: Partial<DutyAddress> = {}) =>
+  encodeQbftFrame(createAddress(change), { kind: 'decided', proof: [], value: new Uint8Array(3) })
+const partialFrame = (change: Partial<DutyAddress> = {}) =>
+  encodePartialFrame(createAddress(change), {
+    root: root('signed'),
+    signature: `0x${'11'.repeat(192)}` as PartialSignature,
+    wanted: false,
+  })
+const offerFrame = (change: Partial<DutyAddress> = {}, offer: Offer = { kind: 'pass', round: 1 }) =>
+  encodeOfferFrame(createAddress(change), offer)
+
 function setUp() {
-  const { metrics, events } = recordingMetrics()
+  const { metrics, events: metricEvents } = recordingMetrics()
   const { log, lines } = recordingLog()
-  const delivered: string[] = []
-  const consensus = partialMock<Consensus>({
-    receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`qbft ${slot} ${from}`),
-  })
-  const partials = partialMock<Partials>({
-    receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`partial ${type} ${from}`),
-  })
-  const offers = partialMock<BlockOffers>({
-    receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`offer ${slot} ${from}`),
-  })
-  const heads = partialMock<HeadChoice>({
-    receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
-  })
+  const delivered: object[] = []
   const searchedEpochs: Epoch[] = []
 
-  const at = (epoch: Epoch) => {
-    searchedEpochs.push(epoch)
-    return [pool]
-  }
+  const createHandler = <Handler>(handler: string) =>
+    ({
+      receive: ({ type, slot }: { type: string; slot: number }, from: MemberIndex) =>
+        void delivered.push({ handler, type, slot, from }),
+    }) as Handler
 
-  const receive = createDutyRouter({
-    pools: { at },
-    consensus,
-    partials,
-    offers,
-    heads,
+  const route = createDutyRouter({
+    pools: {
+      at(epoch) {
+        searchedEpochs.push(epoch)
+        return [pool]
+      },
+    },
+    consensus: createHandler<Consensus>('consensus'),
+    partials: createHandler<Partials>('partials'),
+    offers: createHandler<BlockOffers>('offers'),
+    heads: createHandler<HeadChoice>('heads'),
     forwarding: partialMock({ noteOriginal() {} }),
     droppedMessages: new DroppedMessages({ metrics, log }),
     getEpoch: (slot) => Math.floor(slot / 32) as Epoch,
-    isCurrent: (_, slot) => slot === 100,
+    isCurrent: (_, slot) => slot === CURRENT_SLOT,
   })
-  return {
-    receive: (from: number, bytes: Uint8Array) => receive(from as ProducerId, bytes),
-    events,
-    lines,
-    delivered,
-    searchedEpochs,
-  }
+  const receive = (bytes: Uint8Array, from = SENDER.producer) => route(from as ProducerId, bytes)
+  return { receive, metricEvents, lines, delivered, searchedEpochs }
 }
 
 describe('createDutyRouter', () => {
-  it('delivers members’ messages to consensus, to partials and to offers', () => {
-    const { receive, events, delivered } = setUp()
-    receive(12, encodeQbftFrame(instance(), decided))
-    receive(
-      13,
-      encodePartialFrame(instance({ duty: DUTY_CODES.randao }), { root: root('r'), signature, wanted: false }),
-    )
-    receive(14, encodeOfferFrame(instance({ duty: DUTY_CODES.proposal }), { kind: 'pass', round: 1 }))
-    receive(
-      12,
-      encodePartialFrame(instance({ duty: DUTY_CODES['sync-message'] }), { root: root('r'), signature, wanted: false }),
-    )
-    assert.deepEqual(delivered, ['qbft 100 2', 'partial randao 3', 'offer 100 4', 'head sync-message 2'])
-    assert.deepEqual(events, [])
-  })
+  for (const { message, createFrame, type, handler } of [
+    { message: 'a QBFT message', createFrame: qbftFrame, type: 'attestation', handler: 'consensus' },
+    { message: 'a partial signature', createFrame: partialFrame, type: 'randao', handler: 'partials' },
+    { message: 'a partial signature', createFrame: partialFrame, type: 'sync-message', handler: 'heads' },
+    { message: 'an offer', createFrame: offerFrame, type: 'proposal', handler: 'offers' },
+  ] as const) {
+    it(`passes ${message} for the duty "${type}" to the handler "${handler}", with its sender’s member index`, () => {
+      const { receive, metricEvents, delivered } = setUp()
 
-  it('drops messages for another pool, from a non-member, or for a slot that is not current', () => {
-    const { receive, events, delivered } = setUp()
-    receive(99, encodeQbftFrame(instance(), decided))
-    receive(11, encodeQbftFrame(instance(), decided)) // this node's own seat
-    receive(12, encodeQbftFrame(instance({ poolId: 6 }), decided))
-    receive(12, encodeQbftFrame(instance({ height: 99 }), decided))
-    receive(12, encodeQbftFrame(instance({ duty: 4 }), decided))
-    receive(12, encodeQbftFrame(instance({ duty: 200 }), decided))
-    receive(12, encodeQbftFrame(instance({ protocol: 2 }), decided))
-    assert.deepEqual(delivered, [])
+      receive(createFrame({ duty: DUTY_CODES[type] }))
 
-    const reasons = [
-      'not-a-member',
-      'not-a-member',
-      'unknown-pool',
-      'not-now',
-      'malformed',
-      'malformed',
-      'other-protocol',
-    ]
-    assert.deepEqual(
-      events,
-      reasons.map((reason) => `messageDropped ${reason}`),
-    )
-  })
+      assert.deepEqual(delivered, [{ handler, type, slot: CURRENT_SLOT, from: SENDER.member }])
+      assert.deepEqual(metricEvents, [])
+    })
+  }
 
-  it('drops a QBFT message about a block, an offer for another duty, and an oversized offer', () => {
-    const { receive, events, delivered } = setUp()
-    const proposal = instance({ duty: DUTY_CODES.proposal })
-    receive(12, encodeQbftFrame(proposal, decided))
-    receive(12, encodeOfferFrame(instance(), { kind: 'pass', round: 1 }))
-    receive(
-      12,
-      encodeOfferFrame(proposal, {
-        kind: 'block',
-        round: 1,
-        value: 0n,
-        fork: 'gloas',
-        blinded: false,
-        ssz: new Uint8Array(2048),
-      }),
-    )
-    assert.deepEqual(delivered, [])
-    assert.deepEqual(events, Array(3).fill('messageDropped malformed'))
-  })
+  const proposal = { duty: DUTY_CODES.proposal }
+  const oversizedOffer: Offer = {
+    kind: 'block',
+    round: 1,
+    value: 0n,
+    fork: 'gloas',
+    blinded: false,
+    ssz: new Uint8Array(2048),
+  }
 
-  it('logs a producer whose messages are dropped, in few lines', () => {
+  for (const { message, frame, from, reason } of [
+    { message: 'a message from outside the cluster', frame: qbftFrame(), from: 99, reason: 'not-a-member' },
+    { message: 'a message from this node’s own seat', frame: qbftFrame(), from: OWN_PRODUCER, reason: 'not-a-member' },
+    { message: 'a message for another pool', frame: qbftFrame({ poolId: UNKNOWN_POOL }), reason: 'unknown-pool' },
+    { message: 'a message for a past slot', frame: qbftFrame({ height: CURRENT_SLOT - 1 }), reason: 'not-now' },
+    { message: 'a message of another protocol version', frame: qbftFrame({ protocol: 2 }), reason: 'other-protocol' },
+    { message: 'a message for an unknown type of duty', frame: qbftFrame({ duty: 200 }), reason: 'malformed' },
+    {
+      message: 'a QBFT message for a sync message, which needs no consensus',
+      frame: qbftFrame({ duty: DUTY_CODES['sync-message'] }),
+      reason: 'malformed',
+    },
+    { message: 'a QBFT message for a proposal, which uses offers', frame: qbftFrame(proposal), reason: 'malformed' },
+    { message: 'an offer for an attestation', frame: offerFrame(), reason: 'malformed' },
+    { message: 'an offer of 2 KiB', frame: offerFrame(proposal, oversizedOffer), reason: 'malformed' },
+  ]) {
+    it(`drops ${message}, and counts it as "${reason}"`, () => {
+      const { receive, metricEvents, delivered } = setUp()
+
+      receive(frame, from)
+
+      assert.deepEqual(delivered, [])
+      assert.deepEqual(metricEvents, [`messageDropped ${reason}`])
+    })
+  }
+
+  it('logs a producer at its 10th, 100th and 1,000th dropped message, and not for a single one', () => {
     const { receive, lines } = setUp()
-    for (let sent = 0; sent < 5_000; sent++) receive(12, encodeQbftFrame(instance({ poolId: 6 }), decided))
-    receive(13, encodeQbftFrame(instance({ poolId: 6 }), decided))
+    const frame = qbftFrame({ poolId: UNKNOWN_POOL })
+    const otherProducer = 13
+
+    for (let count = 0; count < 5_000; count++) receive(frame, SENDER.producer)
+    receive(frame, otherProducer)
+
     assert.deepEqual(
       lines.map(({ data }) => data),
-      [10, 100, 1_000].map((count) => ({ producer: 12, reason: 'unknown-pool', count })),
+      [10, 100, 1_000].map((count) => ({ producer: SENDER.producer, reason: 'unknown-pool', count })),
     )
   })
 
-  it('lists the pools of current epochs only, whichever epochs a member names', () => {
-    const { receive, events, searchedEpochs } = setUp()
-    for (let epoch = 0; epoch < 100; epoch++)
-      receive(12, encodeQbftFrame(instance({ height: epoch * 32 + 4 }), decided))
-    assert.deepEqual(searchedEpochs, [3])
-    assert.equal(events.length, 99)
+  it('looks up the pools of the current epoch only, if a member sends messages for 100 epochs', () => {
+    const { receive, metricEvents, searchedEpochs } = setUp()
+    const currentEpoch = Math.floor(CURRENT_SLOT / 32)
+
+    for (let epoch = 0; epoch < 100; epoch++) receive(qbftFrame({ height: epoch * 32 + (CURRENT_SLOT % 32) }))
+
+    assert.deepEqual(searchedEpochs, [currentEpoch])
+    assert.equal(metricEvents.length, 99, 'the messages of all other epochs are dropped')
   })
 
-  it('never throws on garbage', () => {
-    const { receive, events, delivered } = setUp()
-    const partial = encodePartialFrame(instance(), { root: root('r'), signature, wanted: false })
-    const frames = [new Uint8Array(0), new Uint8Array([1]), partial.subarray(0, 100), Uint8Array.from([...partial, 0])]
-    for (let i = 0; i < 500; i++) frames.push(randomBytes(i))
-    for (const frame of frames) receive(12, frame)
-    assert.equal(delivered.length, 0)
-    assert.equal(events.length, frames.length)
+  it('drops and counts truncated, extended and random frames without throwing', () => {
+    const { receive, metricEvents, delivered } = setUp()
+    const valid = partialFrame()
+    const randomFrames = Array.from({ length: 500 }, (_, length) => randomBytes(length))
+    const frames = [Uint8Array.of(1), valid.subarray(0, 100), Uint8Array.from([...valid, 0]), ...randomFrames]
+
+    for (const frame of frames) receive(frame)
+
+    assert.deepEqual(delivered, [])
+    assert.equal(metricEvents.length, frames.length)
   })
 })

@@ -14,69 +14,127 @@ import { partialMock } from '#test/support/mock.ts'
 const { signal } = new AbortController()
 const createPool = (index: number) =>
   partialMock<DutyPool>({ validatorIndex: index as ValidatorIndex, feeRecipient: `0x${'fe'.repeat(20)}` })
-const [FULU, GLOAS] = [1, 2] as [Slot, Slot]
+const FULU_SLOT = 1 as Slot
+const GLOAS_SLOT = 2 as Slot
+const NO_SUCH_ROUTE = 404
+const SERVER_ERROR = 500
 
-/** A mock beacon node that records requests, or rejects them. */
-function setUp({ refuses = false, status = 404 } = {}) {
-  const events: unknown[] = []
+/** Returns a mock beacon node that records each request's body, or refuses it with the HTTP status `refusesWith`. */
+function setUp({ refusesWith }: { readonly refusesWith?: number } = {}) {
+  const requests: unknown[] = []
   const warnings: string[] = []
   const log: Log = { debug() {}, info() {}, warn: (message) => warnings.push(message), error() {}, child: () => log }
 
-  const take = async (entries: unknown): Promise<void> => {
-    if (refuses) throw new BeaconError('REFUSED', 'no', { status })
-    events.push(entries)
+  const handle = async (body: unknown): Promise<void> => {
+    if (refusesWith !== undefined) throw new BeaconError('REFUSED', 'no', { status: refusesWith })
+    requests.push(body)
   }
 
   const beacon = partialMock<BeaconNode>({
-    hasSeparatePayloads: (slot) => slot >= GLOAS,
-    prepareProposers: take,
-    subscribeToCommittees: take,
-    subscribeToSyncCommittee: take,
+    hasSeparatePayloads: (slot) => slot >= GLOAS_SLOT,
+    prepareProposers: handle,
+    subscribeToCommittees: handle,
+    subscribeToSyncCommittee: handle,
   })
-  return { ports: { beacon, log }, events, warnings }
+  return { ports: { beacon, log }, requests, warnings }
 }
 
-describe('subscriptions at the beacon node', () => {
-  it('prepareProposers sends each validator once, even if two clusters serve it in turn', async () => {
-    const { ports, events } = setUp()
-    await prepareProposers(ports, { pools: [createPool(3), createPool(5), createPool(3)], slot: FULU }, signal)
-    assert.deepEqual(events, [[createPool(3), createPool(5)]])
+describe('prepareProposers', () => {
+  const WARNING = 'cannot register the fee recipients: the beacon node may build blocks that the cluster refuses'
+
+  it('sends each validator once, even if two clusters serve it in turn', async () => {
+    const { ports, requests } = setUp()
+
+    await prepareProposers(ports, { pools: [createPool(3), createPool(5), createPool(3)], slot: FULU_SLOT }, signal)
+
+    assert.deepEqual(requests, [[createPool(3), createPool(5)]])
   })
 
-  it('subscribeToAttestationSubnets sends the committees of the duties', async () => {
-    const { ports, events } = setUp()
-    const attester = partialMock<AttesterDuty>({ validatorIndex: 3, committeeIndex: 7, committeesAtSlot: 64, slot: 9 })
+  it('sends no request without pools', async () => {
+    const { ports, requests } = setUp()
+
+    await prepareProposers(ports, { pools: [], slot: FULU_SLOT }, signal)
+
+    assert.deepEqual(requests, [])
+  })
+
+  it('warns instead of rejecting if the beacon node lacks the route before Gloas', async () => {
+    const { ports, warnings } = setUp({ refusesWith: NO_SUCH_ROUTE })
+
+    await prepareProposers(ports, { pools: [createPool(3)], slot: FULU_SLOT }, signal)
+
+    assert.deepEqual(warnings, [WARNING])
+  })
+
+  it('does not warn if the beacon node lacks the route in Gloas, where it is optional', async () => {
+    const { ports, warnings } = setUp({ refusesWith: NO_SUCH_ROUTE })
+
+    await prepareProposers(ports, { pools: [createPool(3)], slot: GLOAS_SLOT }, signal)
+
+    assert.deepEqual(warnings, [])
+  })
+
+  it('warns in Gloas too if the route exists and fails', async () => {
+    const { ports, warnings } = setUp({ refusesWith: SERVER_ERROR })
+
+    await prepareProposers(ports, { pools: [createPool(3)], slot: GLOAS_SLOT }, signal)
+
+    assert.deepEqual(warnings, [WARNING])
+  })
+})
+
+describe('subscribeToAttestationSubnets', () => {
+  const attester = partialMock<AttesterDuty>({ validatorIndex: 3, committeeIndex: 7, committeesAtSlot: 64, slot: 9 })
+
+  it('sends the committee of each duty, and whether its validator aggregates', async () => {
+    const { ports, requests } = setUp()
+
     await subscribeToAttestationSubnets(ports, [{ attester, isAggregator: true }], signal)
-    assert.deepEqual(events, [[{ ...attester, isAggregator: true }]])
+
+    assert.deepEqual(requests, [[{ ...attester, isAggregator: true }]])
   })
 
-  it('subscribeToSyncSubnets sends the validators of the sync committee', async () => {
-    const { ports, events } = setUp()
-    const period = partialMock<SyncPeriod>({ from: 0, until: 255, duties: [{ validatorIndex: 3, positions: [7] }] })
+  it('sends no request without duties', async () => {
+    const { ports, requests } = setUp()
+
+    await subscribeToAttestationSubnets(ports, [], signal)
+
+    assert.deepEqual(requests, [])
+  })
+
+  it('warns instead of rejecting if the beacon node refuses', async () => {
+    const { ports, warnings } = setUp({ refusesWith: NO_SUCH_ROUTE })
+
+    await subscribeToAttestationSubnets(ports, [{ attester, isAggregator: false }], signal)
+
+    assert.equal(warnings.length, 1)
+  })
+})
+
+describe('subscribeToSyncSubnets', () => {
+  const period = partialMock<SyncPeriod>({ from: 0, until: 255, duties: [{ validatorIndex: 3, positions: [7] }] })
+
+  it('sends the sync committee period with our validators in it', async () => {
+    const { ports, requests } = setUp()
+
     await subscribeToSyncSubnets(ports, [period], signal)
-    assert.deepEqual(events, [period])
+
+    assert.deepEqual(requests, [period])
   })
 
-  it('send no request without validators, and never reject', async () => {
-    const silent = setUp()
-    await prepareProposers(silent.ports, { pools: [], slot: FULU }, signal)
-    await subscribeToAttestationSubnets(silent.ports, [], signal)
-    await subscribeToSyncSubnets(silent.ports, [], signal)
-    assert.deepEqual(silent.events, [])
+  it('sends no request without periods', async () => {
+    const { ports, requests } = setUp()
 
-    const { ports, warnings } = setUp({ refuses: true })
-    // From Gloas on a node may lack the route.
-    for (const slot of [FULU, GLOAS]) await prepareProposers(ports, { pools: [createPool(3)], slot }, signal)
-    await subscribeToAttestationSubnets(ports, [{ attester: {} as AttesterDuty, isAggregator: false }], signal)
-    await subscribeToSyncSubnets(ports, [{} as SyncPeriod], signal)
-    assert.equal(warnings.length, 3)
+    await subscribeToSyncSubnets(ports, [], signal)
+
+    assert.deepEqual(requests, [])
   })
 
-  it('prepareProposers warns after Gloas too, if the route exists and fails', async () => {
-    const { ports, warnings } = setUp({ refuses: true, status: 500 })
-    await prepareProposers(ports, { pools: [createPool(3)], slot: GLOAS }, signal)
-    assert.deepEqual(warnings, [
-      'cannot register the fee recipients: the beacon node may build blocks that the cluster refuses',
-    ])
+  it('warns instead of rejecting if the beacon node refuses', async () => {
+    const { ports, warnings } = setUp({ refusesWith: NO_SUCH_ROUTE })
+
+    await subscribeToSyncSubnets(ports, [period], signal)
+
+    assert.equal(warnings.length, 1)
   })
 })

@@ -8,10 +8,15 @@ import { recordingLog, slot, testPool } from '#test/support/operator/duties.ts'
 
 const { signal } = new AbortController()
 const epoch = (value: number): Epoch => value as Epoch
-/** Mainnet's epochs of a period. */
-const PERIOD = 256
+/** A sync committee serves for a period of this many epochs. */
+const PERIOD_LENGTH = 256
+/** The pool's validator is in the committee of the second period, which has these epochs and slots. */
+const FIRST_EPOCH = PERIOD_LENGTH
+const LAST_EPOCH = 2 * PERIOD_LENGTH - 1
+const FIRST_SLOT = FIRST_EPOCH * 32
+const LAST_SLOT = LAST_EPOCH * 32 + 31
 
-/** A beacon node whose committee has the pool's validator in the second period only. */
+/** `requests` has the epochs that the beacon node was asked about. A test changes `answer` to make that node faulty. */
 function setUp() {
   const { pool } = testPool()
   const pools = [pool]
@@ -23,112 +28,161 @@ function setUp() {
       requests.push(of)
       if (answer.fails) throw new Error('no answer')
 
-      const from = of - (of % PERIOD)
+      const from = of - (of % PERIOD_LENGTH)
       const duties =
-        from === PERIOD && !answer.isEmpty ? indices.map((validatorIndex) => ({ validatorIndex, positions: [7] })) : []
-      return { from: epoch(from), until: epoch(from + PERIOD - 1), duties }
+        from === FIRST_EPOCH && !answer.isEmpty
+          ? indices.map((validatorIndex) => ({ validatorIndex, positions: [7] }))
+          : []
+      return { from: epoch(from), until: epoch(from + PERIOD_LENGTH - 1), duties }
     },
   })
   const { log, lines } = recordingLog()
-  return { periods: new SyncPeriods({ beacon, pools: { at: () => pools }, log }), pool, pools, requests, answer, lines }
+  const periods = new SyncPeriods({ beacon, pools: { at: () => pools }, log })
+  const otherPool = { ...pool, validatorIndex: 78 as ValidatorIndex }
+  const ensure = (now: number) => periods.ensure(epoch(now), signal)
+  const countDutiesIn = (slotNumber: number) => periods.getMessageDuties(slot(slotNumber)).length
+  return { periods, ensure, countDutiesIn, pool, otherPool, pools, requests, answer, lines }
 }
 
-describe('SyncPeriods', () => {
-  it('requests a period once per epoch, starting one epoch ahead, although it is called in each slot', async () => {
-    const { periods, requests } = setUp()
-    for (let at = PERIOD - 2; at <= PERIOD; at++)
-      for (let times = 0; times < 3; times++) await periods.ensure(epoch(at), signal)
-    assert.deepEqual(requests, [PERIOD - 2, PERIOD - 1, PERIOD, PERIOD])
+describe('SyncPeriods.ensure', () => {
+  it('requests the current period once per epoch, although it is called in each slot', async () => {
+    const { ensure, requests } = setUp()
+
+    for (const now of [3, 3, 3, 4, 4, 4]) await ensure(now)
+
+    assert.deepEqual(requests, [3, 4])
   })
 
-  it('finds a duty one epoch after a wrongly empty answer', async () => {
-    const { periods, answer } = setUp()
-    answer.isEmpty = true
-    await periods.ensure(epoch(PERIOD), signal)
+  it('requests the next period one epoch ahead, and again when it begins', async () => {
+    const { ensure, requests } = setUp()
 
-    answer.isEmpty = false
-    await periods.ensure(epoch(PERIOD + 1), signal)
+    await ensure(FIRST_EPOCH - 2)
+    assert.deepEqual(requests.splice(0), [FIRST_EPOCH - 2])
 
-    assert.equal(periods.getMessageDuties(slot((PERIOD + 1) * 32)).length, 1)
+    await ensure(FIRST_EPOCH - 1)
+    await ensure(FIRST_EPOCH - 1)
+    assert.deepEqual(requests.splice(0), [FIRST_EPOCH - 1, FIRST_EPOCH])
+
+    await ensure(FIRST_EPOCH)
+    assert.deepEqual(requests, [FIRST_EPOCH])
   })
 
-  it('keeps a known duty after an empty answer, even if the pools have changed', async () => {
-    const { periods, pool, pools, answer } = setUp()
-    await periods.ensure(epoch(PERIOD), signal)
-
-    answer.isEmpty = true
-    await periods.ensure(epoch(PERIOD + 1), signal)
-    pools.push({ ...pool, validatorIndex: 78 as ValidatorIndex })
-    await periods.ensure(epoch(PERIOD + 1), signal)
-
-    assert.equal(periods.getMessageDuties(slot((PERIOD + 1) * 32)).length, 1)
-  })
-
-  it('stops subscribing for a pool that this node no longer serves', async () => {
-    const { periods, pool, pools, answer } = setUp()
-    await periods.ensure(epoch(PERIOD), signal)
-
-    answer.isEmpty = true
-    pools[0] = { ...pool, validatorIndex: 78 as ValidatorIndex }
-    await periods.ensure(epoch(PERIOD), signal)
-
-    assert.deepEqual(periods.getActivePeriods(epoch(PERIOD)), [])
-  })
-
-  it('starts and ends a period one slot early, because the next block carries the signatures', async () => {
-    const { periods, pool } = setUp()
-    const countDuties = (at: number) => periods.getMessageDuties(slot(at)).length
-    await periods.ensure(epoch(PERIOD - 1), signal)
-    assert.deepEqual([PERIOD * 32 - 2, PERIOD * 32 - 1].map(countDuties), [0, 1])
-    assert.deepEqual(periods.getMessageDuties(slot(PERIOD * 32)), [
-      {
-        type: 'sync-message',
-        pool,
-        slot: PERIOD * 32,
-        member: { validatorIndex: pool.validatorIndex, positions: [7] },
-      },
-    ])
-
-    await periods.ensure(epoch(2 * PERIOD - 1), signal)
-    assert.deepEqual([2 * PERIOD * 32 - 2, 2 * PERIOD * 32 - 1].map(countDuties), [1, 0])
-    assert.deepEqual(
-      periods.getActivePeriods(epoch(2 * PERIOD - 1)).map(({ from }) => from),
-      [PERIOD],
-    )
-    assert.deepEqual(periods.getActivePeriods(epoch(2 * PERIOD)), [])
-  })
-
-  it('gives no duty to a pool outside the committee, while another pool is in it', async () => {
-    const { periods, pool, pools } = setUp()
-    await periods.ensure(epoch(PERIOD), signal)
-    pools.push({ ...pool, validatorIndex: 78 as ValidatorIndex })
-
-    const duties = periods.getMessageDuties(slot(PERIOD * 32))
-
-    assert.deepEqual(
-      duties.map((duty) => duty.pool),
-      [pool],
-    )
-  })
-
-  it('requests a period again after a pool is added, and after a failure', async () => {
-    const { periods, pool, pools, requests, answer, lines } = setUp()
+  it('logs the failed requests for this epoch and the next, and retries at the next call', async () => {
+    const { ensure, requests, answer, lines } = setUp()
     answer.fails = true
-    await periods.ensure(epoch(3), signal)
-    assert.equal(requests.length, 2)
+    await ensure(3)
+    assert.deepEqual(requests.splice(0), [3, 4])
     assert.equal(lines.length, 2)
 
     answer.fails = false
-    await periods.ensure(epoch(3), signal)
-    assert.equal(requests.length, 3)
+    await ensure(3)
 
-    pools.push({ ...pool, validatorIndex: 78 as ValidatorIndex })
-    await periods.ensure(epoch(3), signal)
-    await periods.ensure(epoch(3), signal)
-    assert.equal(requests.length, 4)
+    assert.deepEqual(requests, [3])
+  })
 
+  it('requests the period once more after a pool is added', async () => {
+    const { ensure, otherPool, pools, requests } = setUp()
+    await ensure(3)
+
+    pools.push(otherPool)
+    await ensure(3)
+    await ensure(3)
+
+    assert.deepEqual(requests, [3, 3])
+  })
+
+  it('sends no request without pools', async () => {
+    const { ensure, pools, requests } = setUp()
     pools.length = 0
-    await periods.ensure(epoch(600), signal)
-    assert.equal(requests.length, 4)
+
+    await ensure(600)
+
+    assert.deepEqual(requests, [])
+  })
+})
+
+describe('SyncPeriods.getMessageDuties', () => {
+  it('returns a duty with the validator’s positions in the committee', async () => {
+    const { periods, ensure, pool } = setUp()
+    await ensure(FIRST_EPOCH - 1)
+
+    const duties = periods.getMessageDuties(slot(FIRST_SLOT))
+
+    const member = { validatorIndex: pool.validatorIndex, positions: [7] }
+    assert.deepEqual(duties, [{ type: 'sync-message', pool, slot: FIRST_SLOT, member }])
+  })
+
+  it('starts one slot before the period, because a slot’s signatures go into the next block', async () => {
+    const { ensure, countDutiesIn } = setUp()
+
+    await ensure(FIRST_EPOCH - 1)
+
+    assert.equal(countDutiesIn(FIRST_SLOT - 2), 0)
+    assert.equal(countDutiesIn(FIRST_SLOT - 1), 1)
+  })
+
+  it('ends one slot before the period ends, because a slot’s signatures go into the next block', async () => {
+    const { ensure, countDutiesIn } = setUp()
+
+    await ensure(LAST_EPOCH)
+
+    assert.equal(countDutiesIn(LAST_SLOT - 1), 1)
+    assert.equal(countDutiesIn(LAST_SLOT), 0)
+  })
+
+  it('finds a duty one epoch after the beacon node has wrongly returned none', async () => {
+    const { ensure, countDutiesIn, answer } = setUp()
+    answer.isEmpty = true
+    await ensure(FIRST_EPOCH)
+
+    answer.isEmpty = false
+    await ensure(FIRST_EPOCH + 1)
+
+    assert.equal(countDutiesIn(FIRST_SLOT + 32), 1)
+  })
+
+  it('keeps a known duty after an empty answer, even if the pools have changed', async () => {
+    const { ensure, countDutiesIn, otherPool, pools, answer } = setUp()
+    await ensure(FIRST_EPOCH)
+
+    answer.isEmpty = true
+    await ensure(FIRST_EPOCH + 1)
+    pools.push(otherPool)
+    await ensure(FIRST_EPOCH + 1)
+
+    assert.equal(countDutiesIn(FIRST_SLOT + 32), 1)
+  })
+
+  it('gives no duty to a pool outside the committee, while another pool is in it', async () => {
+    const { periods, ensure, pool, otherPool, pools } = setUp()
+    await ensure(FIRST_EPOCH)
+    pools.push(otherPool)
+
+    const poolsWithDuty = periods.getMessageDuties(slot(FIRST_SLOT)).map((duty) => duty.pool)
+
+    assert.deepEqual(poolsWithDuty, [pool])
+  })
+})
+
+describe('SyncPeriods.getActivePeriods, which the operator subscribes to', () => {
+  it('returns a period until its last epoch, and not afterwards', async () => {
+    const { periods, ensure } = setUp()
+    const listStartsIn = (now: number) => periods.getActivePeriods(epoch(now)).map(({ from }) => from)
+
+    await ensure(LAST_EPOCH)
+
+    assert.deepEqual(listStartsIn(LAST_EPOCH), [FIRST_EPOCH])
+    assert.deepEqual(listStartsIn(LAST_EPOCH + 1), [])
+  })
+
+  it('drops the period of a pool that this node no longer serves', async () => {
+    const { periods, ensure, otherPool, pools, answer } = setUp()
+    await ensure(FIRST_EPOCH)
+
+    answer.isEmpty = true
+    pools[0] = otherPool
+    await ensure(FIRST_EPOCH)
+
+    assert.deepEqual(periods.getActivePeriods(epoch(FIRST_EPOCH)), [])
   })
 })

@@ -1,38 +1,49 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { raceAbort } from '#common/time.ts'
 
-const late = (): Error => new Error('late')
+const createAbortError = (): Error => new Error('aborted')
 
 describe('raceAbort', () => {
-  it('settles with the promise, or with the failure once the signal aborts', async () => {
-    const controller = new AbortController()
-    assert.equal(await raceAbort(Promise.resolve(1), controller.signal, late), 1)
-    await assert.rejects(raceAbort(Promise.reject(new Error('own')), controller.signal, late), /own/)
+  const { signal: neverAborted } = new AbortController()
 
-    const waiting = raceAbort(new Promise(() => {}), controller.signal, late)
-    controller.abort()
-    await assert.rejects(waiting, /late/)
+  it('resolves with the promise’s value', async () => {
+    assert.equal(await raceAbort(Promise.resolve(1), neverAborted, createAbortError), 1)
   })
 
-  it('leaves no rejection unhandled, however late the promise fails', async () => {
-    const unhandled: unknown[] = []
-    const note = (reason: unknown): void => void unhandled.push(reason)
-    process.on('unhandledRejection', note)
+  it('rejects with the promise’s own error', async () => {
+    const failed = Promise.reject(new Error('no answer'))
 
-    const failing = async (): Promise<never> => {
-      await sleep(5)
-      throw new Error('no answer')
-    }
-
-    const controller = new AbortController()
-    const before = raceAbort(failing(), controller.signal, late)
-    controller.abort()
-    await assert.rejects(before, /late/)
-    await assert.rejects(raceAbort(failing(), controller.signal, late), /late/)
-    await sleep(20)
-    process.off('unhandledRejection', note)
-    assert.deepEqual(unhandled, [])
+    await assert.rejects(raceAbort(failed, neverAborted, createAbortError), /no answer/)
   })
+
+  it('rejects with the given error if the signal aborts first', async () => {
+    const controller = new AbortController()
+    const raced = raceAbort(new Promise(() => {}), controller.signal, createAbortError)
+
+    controller.abort()
+
+    await assert.rejects(raced, /aborted/)
+  })
+
+  for (const when of ['before', 'after']) {
+    it(`leaves no unhandled rejection if the promise fails later, and the signal aborted ${when} the call`, async (t) => {
+      const onUnhandled = t.mock.fn()
+      process.on('unhandledRejection', onUnhandled)
+      t.after(() => process.off('unhandledRejection', onUnhandled))
+      const request = Promise.withResolvers<never>()
+      const controller = new AbortController()
+
+      if (when === 'before') controller.abort()
+      const raced = raceAbort(request.promise, controller.signal, createAbortError)
+      if (when === 'after') controller.abort()
+      await assert.rejects(raced, /aborted/)
+
+      request.reject(new Error('no answer'))
+      await nextTurn()
+
+      assert.equal(onUnhandled.mock.callCount(), 0)
+    })
+  }
 })

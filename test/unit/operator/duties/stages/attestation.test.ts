@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { ssz } from '@lodestar/types'
 import type { Epoch } from '#common/ids.ts'
 import type { AttestationDataValue } from '#ethereum/ports/beacon.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import type { ConsensusRequest } from '#operator/duties/consensus.ts'
 import {
   createAttestationStages,
@@ -43,55 +44,74 @@ async function captureRequest({ own }: { readonly own: AttestationDataValue }): 
   return lastRequest
 }
 
-describe('createAttestationStages', () => {
-  it('encodes attestation data as SSZ', () => {
-    const data = attestationData(2 ** 33)
-    const bytes = (hex: string): Uint8Array => Buffer.from(hex.slice(2), 'hex')
-    const expected = ssz.phase0.AttestationData.serialize({
-      slot: data.slot,
-      index: 0,
-      beaconBlockRoot: bytes(data.beaconBlockRoot),
-      source: { epoch: data.source.epoch, root: bytes(data.source.root) },
-      target: { epoch: data.target.epoch, root: bytes(data.target.root) },
+it('encodeAttestationData returns the same SSZ bytes as Lodestar, also for a slot above 32 bits', () => {
+  const data = attestationData(2 ** 33)
+  const expected = ssz.phase0.AttestationData.serialize({
+    slot: data.slot,
+    index: data.index,
+    beaconBlockRoot: hexToBytes(data.beaconBlockRoot),
+    source: { epoch: data.source.epoch, root: hexToBytes(data.source.root) },
+    target: { epoch: data.target.epoch, root: hexToBytes(data.target.root) },
+  })
+
+  assert.deepEqual(encodeAttestationData(data), new Uint8Array(expected))
+})
+
+describe('decodeAttestationData', () => {
+  for (const index of [0, 1] as const) {
+    it(`returns the data that was encoded, with index ${index}`, () => {
+      const data = attestationData(2 ** 33, { index })
+
+      assert.deepEqual(decodeAttestationData(encodeAttestationData(data)), data)
     })
-    assert.deepEqual(encodeAttestationData(data), new Uint8Array(expected))
-    for (const one of [data, { ...data, index: 1 } as const])
-      assert.deepEqual(decodeAttestationData(encodeAttestationData(one)), one)
-  })
+  }
 
-  it('rejects bytes that are not attestation data', () => {
-    const good = encodeAttestationData(attestationData())
-    assert.equal(decodeAttestationData(good.subarray(1)), undefined)
-    assert.equal(decodeAttestationData(Uint8Array.from([...good, 0])), undefined)
+  // The encoding begins with the slot and the index, as little-endian numbers of 8 bytes each.
+  const valid = encodeAttestationData(attestationData())
 
-    const index = Uint8Array.from(good)
-    index[8] = 2
-    assert.equal(decodeAttestationData(index), undefined)
+  for (const [flaw, bytes] of Object.entries({
+    'is one byte too short': valid.subarray(1),
+    'is one byte too long': Uint8Array.from([...valid, 0]),
+    'has the index 2': valid.with(8, 2),
+    'has a slot above the safe integers': Uint8Array.from(valid).fill(0xff, 0, 8),
+  })) {
+    it(`returns undefined for an encoding that ${flaw}`, () => {
+      assert.equal(decodeAttestationData(bytes), undefined)
+    })
+  }
+})
 
-    const huge = Uint8Array.from(good)
-    huge.fill(0xff, 0, 8)
-    assert.equal(decodeAttestationData(huge), undefined)
-  })
+// A value is justified if a quorum has already prepared it, so honest members have checked it.
+describe('the check of attestation data that another member proposes for slot 100', () => {
+  const own = attestationData(100)
+  const withOtherHead = { ...own, beaconBlockRoot: root('another head') }
+  const epochAfterTarget = (own.target.epoch + 1) as Epoch
 
-  it('accepts data that the local beacon node supports, or that is justified by a quorum of prepares', async () => {
-    const own = attestationData()
+  async function isAccepted(proposed: AttestationDataValue, { isJustified }: { readonly isJustified: boolean }) {
     const { isValid } = await captureRequest({ own })
-    assert.ok(isValid(encodeAttestationData(own), false))
+    return isValid(encodeAttestationData(proposed), isJustified)
+  }
 
-    const other = encodeAttestationData({ ...own, beaconBlockRoot: root('another head') })
-    assert.ok(!isValid(other, false))
-    assert.ok(isValid(other, true))
+  it('accepts data that the local beacon node supports', async () => {
+    assert.equal(await isAccepted(own, { isJustified: false }), true)
   })
 
-  it('rejects another slot, a wrong target epoch or a source after the target, even if justified', async () => {
-    const own = attestationData()
-    const { isValid } = await captureRequest({ own })
-    const wrong: AttestationDataValue[] = [
-      attestationData(101),
-      { ...own, target: { ...own.target, epoch: (own.target.epoch + 1) as Epoch } },
-      { ...own, source: { ...own.source, epoch: (own.target.epoch + 1) as Epoch } },
-      { ...own, slot: slot(0) },
-    ]
-    for (const data of wrong) assert.ok(!isValid(encodeAttestationData(data), true), JSON.stringify(data))
+  it('rejects a head that the local beacon node does not support', async () => {
+    assert.equal(await isAccepted(withOtherHead, { isJustified: false }), false)
   })
+
+  it('accepts an unsupported head if a quorum has already prepared it', async () => {
+    assert.equal(await isAccepted(withOtherHead, { isJustified: true }), true)
+  })
+
+  for (const [flaw, proposed] of Object.entries({
+    'the next slot': attestationData(101),
+    'slot 0': { ...own, slot: slot(0) },
+    'a target in another epoch than its slot': { ...own, target: { ...own.target, epoch: epochAfterTarget } },
+    'a source after its target': { ...own, source: { ...own.source, epoch: epochAfterTarget } },
+  })) {
+    it(`rejects data with ${flaw}, even if a quorum has already prepared it`, async () => {
+      assert.equal(await isAccepted(proposed, { isJustified: true }), false)
+    })
+  }
 })

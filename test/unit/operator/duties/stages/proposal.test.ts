@@ -11,97 +11,137 @@ import { member, proposalDuty, recordingLog, root, settle, TestClock, testPool }
 const { pool } = testPool()
 const duty = proposalDuty(pool)
 const ETH = 10n ** 18n
-const OTHERS = partialMock<ProducedBlock>({ blockRoot: root('block') })
-const OWN = { ...OTHERS, fullSsz: new Uint8Array(1) }
+const LEADER = member(3)
+const LEADERS_PRODUCER = pool.members[LEADER - 1]
+const LEADERS_TURN = 2
+const CLAIMED_VALUE = 2n * ETH
 
-/** Has member 1 choose a block of member 3, who claims 2 ETH, and publish it until the slot ends. */
-async function propose(block: ProducedBlock, { isKnown = false, refusal = '' } = {}) {
+/** Members exchange only a summary of a block, so only the member that has built it has the full block to publish. */
+const LEADERS_BLOCK = partialMock<ProducedBlock>({ blockRoot: root('block') })
+const OWN_BLOCK = { ...LEADERS_BLOCK, fullSsz: new Uint8Array(1) }
+
+/**
+ * Runs a proposal in which the cluster chooses `block`, until the slot ends. The block that this node's own beacon node
+ * builds for comparison stays pending until the test settles `ownBuild`.
+ */
+async function propose(
+  block: ProducedBlock,
+  beaconNode: { readonly hasBlock?: boolean; readonly refusal?: string } = {},
+) {
   const clock = new TestClock()
   const time = new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 })
   const { log, lines } = recordingLog()
   const published: ProducedBlock[] = []
-  const exported: ProposedBlock[] = []
-  const building = Promise.withResolvers<Partial<ProducedBlock>>()
+  const blocksInMetrics: ProposedBlock[] = []
+  const ownBuild = Promise.withResolvers<Partial<ProducedBlock>>()
   const stages = createProposalStages(
     partialMock<Parameters<typeof createProposalStages>[0]>({
       time,
       log,
-      metrics: { proposed: (proposed: ProposedBlock) => exported.push(proposed) },
+      metrics: { proposed: (proposed: ProposedBlock) => blocksInMetrics.push(proposed) },
       offers: {
         async choose(_: unknown, build: () => Promise<unknown>) {
           build().catch(() => undefined)
-          return { block, leader: member(3), claimedValue: 2n * ETH, turn: 2 }
+          return { block, leader: LEADER, claimedValue: CLAIMED_VALUE, turn: LEADERS_TURN }
         },
       },
       beacon: {
-        getHeader: async () => (isKnown ? {} : undefined),
+        getHeader: async () => (beaconNode.hasBlock ? {} : undefined),
         async publishBlock(signed: ProducedBlock) {
-          if (refusal !== '') throw new BeaconError('REFUSED', refusal)
+          if (beaconNode.refusal !== undefined) throw new BeaconError('REFUSED', beaconNode.refusal)
           published.push(signed)
         },
       },
     }),
   )
-  const end = new AbortController()
-  const { round } = await stages.agree(duty, () => building.promise as Promise<ProducedBlock>, end.signal)
-  const done = stages.broadcast(duty, block, '0x' as never, end.signal)
-  done.catch(() => undefined)
+  const endOfSlot = new AbortController()
+  const { round } = await stages.agree(duty, () => ownBuild.promise as Promise<ProducedBlock>, endOfSlot.signal)
+  const broadcast = stages.broadcast(duty, block, '0x' as never, endOfSlot.signal)
+  broadcast.catch(() => undefined)
   await clock.advanceTo(clock.now() + 12_000)
-  end.abort()
+  endOfSlot.abort()
 
-  const findLine = (message: string) => lines.find((line) => line.message === message)?.data
-  return { round, done, building, published, exported, findLine }
+  const findLogged = (message: string) => lines.find((line) => line.message === message)?.data
+  return { round, broadcast, ownBuild, published, blocksInMetrics, findLogged }
 }
 
-describe('createProposalStages', () => {
-  it('publishes its own block, and leaves another member’s block to that member', async () => {
-    const own = await propose(OWN)
-    const others = await propose(OTHERS, { isKnown: true })
-    await Promise.all([own.done, others.done])
-    assert.deepEqual(own.published, [OWN])
-    assert.deepEqual(others.published, [])
+describe('a proposal of this node’s own block', () => {
+  it('publishes the block', async () => {
+    const { broadcast, published } = await propose(OWN_BLOCK)
+
+    await broadcast
+
+    assert.deepEqual(published, [OWN_BLOCK])
   })
 
-  it('treats a rejection as success only if the beacon node has the block', async () => {
-    await (await propose(OWN, { refusal: 'duplicate', isKnown: true })).done
-    await assert.rejects((await propose(OWN, { refusal: 'wrong state root' })).done, { code: 'BROADCAST_REFUSED' })
+  it('succeeds if the beacon node rejects the block because it already has it', async () => {
+    const { broadcast } = await propose(OWN_BLOCK, { refusal: 'duplicate', hasBlock: true })
+
+    await assert.doesNotReject(broadcast)
   })
 
-  it('logs the member whose block is never published, and reports no proposed block', async () => {
-    const { round, done, building, exported, findLine } = await propose(OTHERS)
-    await assert.rejects(done, { code: 'NOT_PUBLISHED' })
-    building.resolve({ value: ETH })
+  it('fails if the beacon node rejects the block and does not have it', async () => {
+    const { broadcast } = await propose(OWN_BLOCK, { refusal: 'wrong state root' })
+
+    await assert.rejects(broadcast, { code: 'BROADCAST_REFUSED' })
+  })
+})
+
+describe('a proposal of another member’s block', () => {
+  it('publishes nothing, and succeeds once the beacon node has the block', async () => {
+    const { broadcast, published } = await propose(LEADERS_BLOCK, { hasBlock: true })
+
+    await broadcast
+
+    assert.deepEqual(published, [])
+  })
+
+  it('logs who has built the block, and reports that leader’s turn as the round', async () => {
+    const { round, findLogged } = await propose(LEADERS_BLOCK)
+
+    assert.equal(findLogged('block chosen')?.builtBy, LEADERS_PRODUCER)
+    assert.equal(round, LEADERS_TURN)
+  })
+
+  it('fails, and reports no proposed block, if that member never publishes it', async () => {
+    const { broadcast, ownBuild, blocksInMetrics, findLogged } = await propose(LEADERS_BLOCK, { hasBlock: false })
+
+    ownBuild.resolve({ value: ETH })
     await settle()
-    assert.deepEqual(findLine('block chosen')?.builtBy, pool.members[2])
-    assert.equal(round, 2)
-    assert.equal(findLine('block proposed'), undefined)
-    assert.deepEqual(exported, [])
+
+    await assert.rejects(broadcast, { code: 'NOT_PUBLISHED' })
+    assert.equal(findLogged('block proposed'), undefined)
+    assert.deepEqual(blocksInMetrics, [])
   })
 
-  it('reports a bid’s value instead of the leader’s claim, next to the value of its own block', async () => {
-    const { building, exported, findLine } = await propose({ ...OTHERS, bid: { value: ETH / 2n } }, { isKnown: true })
-    building.resolve({ value: ETH / 4n })
+  it('reports the value of the block’s bid instead of the leader’s claim, next to the value of its own block', async () => {
+    const blockWithBid = { ...LEADERS_BLOCK, bid: { value: ETH / 2n } }
+    const { ownBuild, blocksInMetrics, findLogged } = await propose(blockWithBid, { hasBlock: true })
+
+    ownBuild.resolve({ value: ETH / 4n })
     await settle()
 
-    const origin = { poolId: pool.poolId, slot: duty.slot, builtBy: pool.members[2], valueSource: 'bid' }
-    assert.deepEqual(exported, [{ ...origin, value: ETH / 2n, ownValue: ETH / 4n }])
-    assert.deepEqual(findLine('block proposed'), {
-      ...origin,
-      validator: 77,
-      root: OTHERS.blockRoot,
+    const common = { poolId: pool.poolId, slot: duty.slot, builtBy: LEADERS_PRODUCER, valueSource: 'bid' }
+    assert.deepEqual(blocksInMetrics, [{ ...common, value: ETH / 2n, ownValue: ETH / 4n }])
+    assert.deepEqual(findLogged('block proposed'), {
+      ...common,
+      validator: pool.validatorIndex,
+      root: LEADERS_BLOCK.blockRoot,
       valueEth: '0.5',
       ownValueEth: '0.25',
     })
   })
 
-  it('marks a claimed value as a claim, also if this node has built no block', async () => {
-    const { building, findLine } = await propose(OTHERS, { isKnown: true })
-    building.reject(new Error('the beacon node is down'))
+  it('logs the leader’s 2 ETH as a claim if the block has no bid, even if this node could build no block', async () => {
+    const { ownBuild, findLogged } = await propose(LEADERS_BLOCK, { hasBlock: true })
+
+    ownBuild.reject(new Error('the beacon node is down'))
     await settle()
 
-    const { valueEth, valueSource, ownValueEth } = findLine('block proposed') ?? {}
-    assert.equal(valueEth, '2')
-    assert.equal(valueSource, 'claim')
-    assert.equal(ownValueEth, null)
+    assert.partialDeepStrictEqual(findLogged('block proposed'), {
+      valueEth: '2',
+      valueSource: 'claim',
+      ownValueEth: null,
+    })
   })
 })
