@@ -9,178 +9,278 @@ import {
 } from '#operator/pay/agreement.ts'
 import { FULL_PARTICIPATION, type ParticipationReport, type Vote } from '#operator/protocol/messages/pay.ts'
 
-const toIndex = (at: number): MemberIndex => at as MemberIndex
-const all = [FULL_PARTICIPATION, FULL_PARTICIPATION, FULL_PARTICIPATION, FULL_PARTICIPATION]
+// At the end of a term, each member reports every member's participation: the share of the duties that it has signed,
+// in basis points. A member votes for the list that follows from a set of reports, and the contract needs t votes.
+// Unless a test says otherwise, a cluster has four members and a threshold t of three.
 
-const getSignature = (kind: string, participation: readonly number[], by: number) =>
+const FULL = FULL_PARTICIPATION
+const ALL_FULL = [FULL, FULL, FULL, FULL]
+const ALL_ZERO = [0, 0, 0, 0]
+const member = (index: number) => index as MemberIndex
+
+const fakeSignature = (kind: string, participation: readonly number[], by: number) =>
   `0x${[kind, participation, by].join()}` as EcdsaSignature
-const createVote = (by: number, participation: readonly number[] = all): Vote => ({
-  memberIndex: toIndex(by),
-  signature: getSignature('Participation', participation, by),
+const voteBy = (by: number, participation: readonly number[] = ALL_FULL): Vote => ({
+  memberIndex: member(by),
+  signature: fakeSignature('Participation', participation, by),
 })
-const reportBy = (by: number, participation: readonly number[] = all): ParticipationReport => ({
-  memberIndex: toIndex(by),
+const reportBy = (by: number, participation: readonly number[] = ALL_FULL): ParticipationReport => ({
+  memberIndex: member(by),
   participation,
-  signature: getSignature('SeenParticipation', participation, by),
+  signature: fakeSignature('SeenParticipation', participation, by),
 })
 
-/** Returns the first member's side of an agreement. */
-function setUp({ size = 4, participation = all as readonly number[], timeoutBlocks = 0 } = {}) {
-  const work = { signed: 0 }
+/** Returns member 1's side of an agreement. `participation` is what it has observed itself. */
+function setUp({ size = 4, participation = ALL_FULL as readonly number[], timeoutBlocks = 0 } = {}) {
+  let signatureCount = 0
   const signer: ParticipationSigner = {
-    async sign(kind, of) {
-      work.signed++
-      return getSignature(kind, of, 1)
+    async sign(kind, signed) {
+      signatureCount++
+      return fakeSignature(kind, signed, 1)
     },
-    verify: (kind, of, vote) => vote.memberIndex <= size && vote.signature === getSignature(kind, of, vote.memberIndex),
+    verify: (kind, signed, { memberIndex, signature }) =>
+      memberIndex <= size && signature === fakeSignature(kind, signed, memberIndex),
   }
-  return { agreement: new Agreement({ size, self: toIndex(1), participation, timeoutBlocks, signer }), signer, work }
+  const agreement = new Agreement({ size, self: member(1), participation, timeoutBlocks, signer })
+  return { agreement, signer, countSignatures: () => signatureCount }
 }
 
-describe('Agreement', () => {
-  it('gives each member the t-th lowest reported value, and counts a missing report as full', () => {
-    const seen = [
-      [FULL_PARTICIPATION, 9_000, 50, 0],
-      [9_500, FULL_PARTICIPATION, 100, 0],
-      [9_400, 9_100, FULL_PARTICIPATION, 0],
-      [0, 0, 0, FULL_PARTICIPATION],
-    ].map((participation) => ({ participation }))
-    assert.deepEqual(computeAgreedParticipation(seen, 4), [9_500, 9_100, 100, 0])
-    assert.deepEqual(computeAgreedParticipation(seen.slice(0, 3), 4), [
-      FULL_PARTICIPATION,
-      FULL_PARTICIPATION,
-      FULL_PARTICIPATION,
-      0,
-    ])
-    assert.deepEqual(computeAgreedParticipation([], 4), all)
+const OWN_VOTE = voteBy(1).signature
+const THREE_REPORTS = [reportBy(1), reportBy(2), reportBy(3)]
+
+describe('computeAgreedParticipation', () => {
+  // Each row is one member's report, and each column has what was reported about one member.
+  const reports = [
+    { participation: [FULL, 9_000, 50, 0] },
+    { participation: [9_500, FULL, 100, 0] },
+    { participation: [9_400, 9_100, FULL, 0] },
+    { participation: [0, 0, 0, FULL] },
+  ]
+
+  it('gives each of four members the third lowest value that was reported about it', () => {
+    assert.deepEqual(computeAgreedParticipation(reports, 4), [9_500, 9_100, 100, 0])
   })
 
-  it('A78 lets ten Byzantine members of sixteen lower nobody’s participation, even if they omit honest reports', () => {
-    const reports = (count: number, value: number) =>
-      Array.from({ length: count }, () => ({ participation: Array(16).fill(value) }))
-
-    for (let honest = 0; honest <= 6; honest++) {
-      assert.ok(
-        computeAgreedParticipation([...reports(10, 0), ...reports(honest, 9_000)], 16).every((part) => part >= 9_000),
-      )
-    }
-
-    assert.deepEqual(computeAgreedParticipation(reports(11, 0), 16), Array(16).fill(0))
+  it('counts a missing report as one of full participation', () => {
+    assert.deepEqual(computeAgreedParticipation(reports.slice(0, 3), 4), [FULL, FULL, FULL, 0])
   })
 
-  it('completes with t votes, and ignores duplicates, votes for another result and votes with a wrong signer', async () => {
-    const { agreement } = setUp()
-    assert.equal(agreement.addVote(createVote(2)), undefined)
-    assert.equal(
-      await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3)]),
-      createVote(1).signature,
-    )
+  it('gives everyone full participation if there are no reports', () => {
+    assert.deepEqual(computeAgreedParticipation([], 4), ALL_FULL)
+  })
 
-    await agreement.requestVotes()
+  /** Returns reports that give the same value to each of 16 members. */
+  const createReports = ({ count, value }: { readonly count: number; readonly value: number }) =>
+    Array.from({ length: count }, () => ({ participation: Array(16).fill(value) }))
 
-    for (const vote of [
-      createVote(4),
-      createVote(4),
-      createVote(3, [0, 0, 0, 0]),
-      { ...createVote(2), memberIndex: toIndex(3) },
-    ]) {
-      assert.equal(agreement.addVote(vote), undefined)
-    }
+  for (const honestCount of [0, 1, 2, 3, 4, 5, 6]) {
+    it(`A78 lets ten Byzantine members of 16 lower no one’s value if they include ${honestCount} honest reports`, () => {
+      const HONEST_VALUE = 9_000
+      const lies = createReports({ count: 10, value: 0 })
+      const honestReports = createReports({ count: honestCount, value: HONEST_VALUE })
 
-    // Votes are kept across requests, so a lossy network only takes longer.
-    await agreement.requestVotes()
-    assert.deepEqual(agreement.addVote(createVote(3)), {
-      participation: all,
-      votes: [1, 3, 4].map((by) => createVote(by)),
+      const agreed = computeAgreedParticipation([...lies, ...honestReports], 16)
+
+      assert.ok(Math.min(...agreed) >= HONEST_VALUE)
     })
+  }
+
+  it('follows eleven members of 16, which are the threshold', () => {
+    const agreed = computeAgreedParticipation(createReports({ count: 11, value: 0 }), 16)
+
+    assert.deepEqual(agreed, Array(16).fill(0))
+  })
+})
+
+describe('Agreement.addVote', () => {
+  /** Returns an agreement that has requested votes for full participation, and has those of members 1 and 4. */
+  async function collectTwoVotes() {
+    const { agreement } = setUp()
+    await agreement.receiveReports(member(2), THREE_REPORTS)
+    await agreement.requestVotes()
+    assert.equal(agreement.addVote(voteBy(4)), undefined)
+    return agreement
+  }
+
+  const SIGNED = { participation: ALL_FULL, votes: [voteBy(1), voteBy(3), voteBy(4)] }
+
+  it('returns the signed participation with the third vote', async () => {
+    const agreement = await collectTwoVotes()
+
+    assert.deepEqual(agreement.addVote(voteBy(3)), SIGNED)
+  })
+
+  for (const [name, vote] of Object.entries({
+    'a member’s second vote': voteBy(4),
+    'a vote for another participation': voteBy(3, ALL_ZERO),
+    'a vote with another member’s signature': { ...voteBy(2), memberIndex: member(3) },
+  })) {
+    it(`does not count ${name}, and still completes with a valid vote`, async () => {
+      const agreement = await collectTwoVotes()
+
+      assert.equal(agreement.addVote(vote), undefined)
+      assert.deepEqual(agreement.addVote(voteBy(3)), SIGNED)
+    })
+  }
+
+  it('does not count a vote that arrived before it had requested any', async () => {
+    const { agreement } = setUp()
+    assert.equal(agreement.addVote(voteBy(2)), undefined)
+    await agreement.receiveReports(member(2), THREE_REPORTS)
+    await agreement.requestVotes()
+
+    assert.equal(agreement.addVote(voteBy(4)), undefined)
+  })
+
+  it('keeps its votes when it repeats the request, so a lossy network only takes longer', async () => {
+    const agreement = await collectTwoVotes()
+
+    await agreement.requestVotes()
+
+    assert.deepEqual(agreement.addVote(voteBy(3)), SIGNED)
   })
 
   it('drops its votes when a new report changes the participation', async () => {
-    const low = [FULL_PARTICIPATION, FULL_PARTICIPATION, FULL_PARTICIPATION, 0]
-    const { agreement } = setUp({ participation: low })
-    await agreement.receiveReports(toIndex(2), [reportBy(2, low), reportBy(4)])
+    const member4Absent = [FULL, FULL, FULL, 0]
+    const { agreement } = setUp({ participation: member4Absent })
+    // Two such reports are below the threshold, so member 2 votes for full participation.
+    await agreement.receiveReports(member(2), [reportBy(2, member4Absent), reportBy(4, ALL_FULL)])
     await agreement.requestVotes()
-    agreement.addVote(createVote(2))
-    await agreement.receiveReports(toIndex(3), [reportBy(3, low)])
-    await agreement.requestVotes()
-    assert.equal(agreement.addVote(createVote(3, low)), undefined)
-    assert.deepEqual(agreement.addVote(createVote(2, low))?.participation, low)
-  })
+    agreement.addVote(voteBy(2, ALL_FULL))
 
-  it('does not vote if a report that this member knows is omitted', async () => {
+    await agreement.receiveReports(member(3), [reportBy(3, member4Absent)])
+    await agreement.requestVotes()
+
+    assert.equal(agreement.addVote(voteBy(3, member4Absent)), undefined, 'the old vote of member 2 does not count')
+    assert.deepEqual(agreement.addVote(voteBy(2, member4Absent))?.participation, member4Absent)
+  })
+})
+
+describe('Agreement.receiveReports', () => {
+  it('returns its vote for three valid reports', async () => {
     const { agreement } = setUp()
-    await agreement.receiveReports(toIndex(4), [reportBy(4)])
-    assert.equal(await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3)]), undefined)
-    assert.equal(await agreement.receiveReports(toIndex(2), [reportBy(2), reportBy(3), reportBy(4)]), undefined)
-    // A member that sends two different reports does not block the agreement.
-    assert.notEqual(
-      await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3), reportBy(4, [0, 0, 0, 0])]),
-      undefined,
-    )
+
+    assert.equal(await agreement.receiveReports(member(2), THREE_REPORTS), OWN_VOTE)
   })
 
-  it('waits for all reports at first, and accepts t after the timeout', async () => {
+  for (const [omitted, reports] of Object.entries({
+    'the report of member 4, which it knows': THREE_REPORTS,
+    'its own report': [reportBy(2), reportBy(3), reportBy(4)],
+  })) {
+    it(`does not vote if the sender omits ${omitted}`, async () => {
+      const { agreement } = setUp()
+      await agreement.receiveReports(member(4), [reportBy(4)])
+
+      assert.equal(await agreement.receiveReports(member(2), reports), undefined)
+    })
+  }
+
+  it('still votes if member 4 has sent different reports to different members', async () => {
+    const { agreement } = setUp()
+    await agreement.receiveReports(member(4), [reportBy(4, ALL_FULL)])
+
+    const vote = await agreement.receiveReports(member(2), [...THREE_REPORTS, reportBy(4, ALL_ZERO)])
+
+    assert.equal(vote, OWN_VOTE)
+  })
+
+  it('waits for all four reports at first, and votes on three after a timeout of two blocks', async () => {
     const { agreement } = setUp({ timeoutBlocks: 2 })
-    const answers = []
+    const askForVote = () => agreement.receiveReports(member(2), THREE_REPORTS)
+    assert.equal(await askForVote(), undefined)
 
-    for (let block = 0; block < 3; block++) {
-      answers.push(await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3)]))
-      agreement.nextBlock()
-    }
+    agreement.nextBlock()
+    assert.equal(await askForVote(), undefined)
 
-    assert.deepEqual(answers, [undefined, undefined, createVote(1).signature])
+    agreement.nextBlock()
+    assert.equal(await askForVote(), OWN_VOTE)
   })
 
-  it('does not vote on fewer than t reports, and stores none that is forged or of another cluster size', async () => {
+  it('stores two reports, but does not vote on so few', async () => {
     const { agreement } = setUp()
 
-    for (const third of [
-      [],
-      [{ ...reportBy(2), memberIndex: toIndex(3) }],
-      [reportBy(3, [FULL_PARTICIPATION])],
-      [reportBy(5)],
-    ]) {
-      assert.equal(await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), ...third]), undefined)
-    }
+    const vote = await agreement.receiveReports(member(2), [reportBy(1), reportBy(2)])
 
+    assert.equal(vote, undefined)
     assert.deepEqual(await agreement.requestVotes(), [reportBy(1), reportBy(2)])
   })
 
-  it('limits the votes for a member that keeps changing its report, and still votes for the others', async () => {
-    const fill = (value: number): readonly number[] => Array(7).fill(value)
-    const { agreement, work } = setUp({ size: 7, participation: fill(0) })
-    const withStory = (value: number) => [
-      reportBy(1, fill(0)),
-      reportBy(2, fill(value)),
-      ...[3, 4, 5].map((by) => reportBy(by, fill(0))),
-    ]
+  for (const [flaw, invalidReport] of Object.entries({
+    'has another member’s signature': { ...reportBy(2), memberIndex: member(3) },
+    'covers only one member': reportBy(3, [FULL]),
+    'comes from outside the cluster': reportBy(5),
+  })) {
+    it(`neither votes on nor stores a third report that ${flaw}`, async () => {
+      const { agreement } = setUp()
+      await agreement.receiveReports(member(2), [reportBy(1), reportBy(2)])
+
+      const vote = await agreement.receiveReports(member(2), [reportBy(1), reportBy(2), invalidReport])
+
+      assert.equal(vote, undefined)
+      assert.deepEqual(await agreement.requestVotes(), [reportBy(1), reportBy(2)])
+    })
+  }
+
+  it('calls the signer once for its report and once for its vote, however many requests arrive meanwhile', async () => {
+    const { agreement, countSignatures } = setUp()
+
+    const votes = await Promise.all([2, 3, 2, 3].map((from) => agreement.receiveReports(member(from), THREE_REPORTS)))
+
+    assert.deepEqual(votes, Array(4).fill(OWN_VOTE))
+    assert.equal(countSignatures(), 2)
+  })
+})
+
+// Each signature costs a record on the signer's disk.
+describe('Agreement in a cluster of 7, after member 2 has asked for a vote on a new list in each of 1,000 blocks', () => {
+  const forEveryone = (value: number): readonly number[] => Array(7).fill(value)
+
+  /** Returns five reports in which that of member 2 is the fifth lowest, so it decides the result. */
+  const createReportsFor = (value: number) =>
+    [1, 2, 3, 4, 5].map((by) => reportBy(by, forEveryone(by === 2 ? value : 0)))
+
+  async function setUpFlooded() {
+    const context = setUp({ size: 7, participation: forEveryone(0) })
 
     for (let block = 0; block < 1_000; block++) {
-      await agreement.receiveReports(toIndex(2), withStory(block))
-      agreement.nextBlock()
+      await context.agreement.receiveReports(member(2), createReportsFor(block))
+      context.agreement.nextBlock()
     }
 
-    assert.equal(work.signed, 1 + 8 + 3)
-    assert.equal(await agreement.receiveReports(toIndex(3), withStory(5_000)), createVote(1, fill(5_000)).signature)
+    return context
+  }
+
+  it('has signed only its own report, an initial budget of 8 votes, and one more vote for every 256 blocks', async () => {
+    const { countSignatures } = await setUpFlooded()
+
+    assert.equal(countSignatures(), 1 + 8 + Math.floor(1_000 / 256))
   })
 
-  it('calls the signer once for its report and once for a vote, however many requests arrive meanwhile', async () => {
-    const { agreement, work } = setUp()
-    const seen = [reportBy(1), reportBy(2), reportBy(3)]
-    const answers = await Promise.all([2, 3, 2, 3].map((from) => agreement.receiveReports(toIndex(from), seen)))
-    assert.deepEqual(answers, Array(4).fill(createVote(1).signature))
-    assert.equal(work.signed, 2)
+  it('still votes on a new list for another member', async () => {
+    const { agreement } = await setUpFlooded()
+
+    const vote = await agreement.receiveReports(member(3), createReportsFor(5_000))
+
+    assert.equal(vote, voteBy(1, forEveryone(5_000)).signature)
+  })
+})
+
+describe('isValidParticipation', () => {
+  const { signer } = setUp()
+  const threeVotesFor = (participation: readonly number[]) => [1, 2, 4].map((by) => voteBy(by, participation))
+
+  it('accepts a value for each of four members with three valid votes', () => {
+    assert.equal(isValidParticipation({ participation: ALL_FULL, votes: threeVotesFor(ALL_FULL) }, 4, signer), true)
   })
 
-  it('isValidParticipation requires t valid votes and a value for every member', () => {
-    const { signer } = setUp()
-    const judge = (participation: readonly number[], votes: readonly Vote[]) =>
-      isValidParticipation({ participation, votes }, 4, signer)
-    const createVotes = (participation: readonly number[]) => [1, 2, 4].map((by) => createVote(by, participation))
-    assert.equal(judge(all, createVotes(all)), true)
-    assert.equal(judge(all, createVotes(all).slice(1)), false)
-    assert.equal(judge([0, 0, 0, 0], createVotes(all)), false)
-    assert.equal(judge([FULL_PARTICIPATION], createVotes([FULL_PARTICIPATION])), false)
-    assert.equal(judge(all, [reportBy(1), reportBy(2), reportBy(3)]), false, 'a report is no vote')
-  })
+  for (const [flaw, signed] of Object.entries({
+    'only two votes': { participation: ALL_FULL, votes: threeVotesFor(ALL_FULL).slice(1) },
+    'votes for other values': { participation: ALL_ZERO, votes: threeVotesFor(ALL_FULL) },
+    'a value for only one member': { participation: [FULL], votes: threeVotesFor([FULL]) },
+    'the signatures of reports in place of votes': { participation: ALL_FULL, votes: THREE_REPORTS },
+  })) {
+    it(`rejects a participation with ${flaw}`, () => {
+      assert.equal(isValidParticipation(signed, 4, signer), false)
+    })
+  }
 })

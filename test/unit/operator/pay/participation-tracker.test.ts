@@ -5,110 +5,175 @@ import { ParticipationTracker } from '#operator/pay/participation-tracker.ts'
 import type { ObservedDuty } from '#operator/ports/participation.ts'
 import { memoryStore } from '#test/support/operator/pay.ts'
 
-const SLOTS = 32
-const ids = (...members: readonly number[]) => members as readonly ProducerId[]
-const members = ids(4, 2, 9, 11)
-const createDuty = (epoch: number, change: Partial<ObservedDuty> = {}): ObservedDuty => ({
-  poolId: 1 as PoolId,
+const SLOTS_PER_EPOCH = 32
+const POOL_ID = 1 as PoolId
+/** Participation is in basis points. */
+const FULL = 10_000
+
+const [ALICE, BOB, CAROL, DAVE, ERIN] = [4, 2, 9, 11, 5] as [ProducerId, ProducerId, ProducerId, ProducerId, ProducerId]
+const MEMBERS = [ALICE, BOB, CAROL, DAVE]
+const WITHOUT_DAVE = [ALICE, BOB, CAROL]
+
+const termFrom = (epoch: number) => ({ poolId: POOL_ID, termStart: epoch as Epoch })
+const TERM = termFrom(10)
+
+const dutyIn = (epoch: number, change: Partial<ObservedDuty> = {}): ObservedDuty => ({
+  poolId: POOL_ID,
   type: 'attestation',
-  slot: (epoch * SLOTS + 5) as Slot,
-  members,
+  slot: (epoch * SLOTS_PER_EPOCH + 5) as Slot,
+  members: MEMBERS,
   ...change,
 })
-const createTerm = (epoch: number, poolId = 1) => ({ poolId: poolId as PoolId, termStart: epoch as Epoch })
-const TERM = createTerm(10)
 
+/** Returns a tracker for a pool whose term began in epoch 10. `restart` opens a new one on the same store. */
 function setUp() {
   const store = memoryStore()
-  const pool = { termStart: 10 as Epoch, terms: [{ drawId: 1, from: 0 as Epoch }] }
-  const open = (): ParticipationTracker =>
-    new ParticipationTracker({ store, slotsPerEpoch: SLOTS, getPool: () => pool })
-  const participation = open()
+  const pool = { termStart: TERM.termStart, terms: [{ drawId: 1, from: 0 as Epoch }] }
+  const restart = () => new ParticipationTracker({ store, slotsPerEpoch: SLOTS_PER_EPOCH, getPool: () => pool })
+  const tracker = restart()
 
-  const take = (duty: ObservedDuty, signers: readonly ProducerId[]): void => {
-    participation.onSigned(duty, signers)
-    participation.onIncluded(duty)
+  /** Reports who has signed a duty, and that a block has included it. */
+  const completeDuty = (duty: ObservedDuty, signers: readonly ProducerId[]): void => {
+    tracker.onSigned(duty, signers)
+    tracker.onIncluded(duty)
   }
 
-  return { store, pool, open, participation, take }
+  return { store, pool, restart, tracker, completeDuty }
 }
 
-describe('ParticipationTracker', () => {
-  it('returns the fraction of included duties that each member signed in time', () => {
-    const { participation, take } = setUp()
-    take(createDuty(10), members)
-    take(createDuty(11), ids(4, 2, 9))
-    take(createDuty(12), ids(4, 2, 11))
-    // The chain does not have it, so nobody was late.
-    participation.onSigned(createDuty(13), ids(4))
-    assert.deepEqual(participation.getObserved(TERM, members), [10_000, 10_000, 6_666, 6_666])
+describe('ParticipationTracker.getObserved', () => {
+  it('returns the share of the duties that each member has signed, rounded down', () => {
+    const { tracker, completeDuty } = setUp()
+    const TWO_THIRDS = 6_666
+
+    completeDuty(dutyIn(10), [ALICE, BOB, CAROL, DAVE])
+    completeDuty(dutyIn(11), [ALICE, BOB, CAROL])
+    completeDuty(dutyIn(12), [ALICE, BOB, DAVE])
+
+    assert.deepEqual(tracker.getObserved(TERM, MEMBERS), [FULL, FULL, TWO_THIRDS, TWO_THIRDS])
   })
 
-  it('counts a duty once its signers and its inclusion are known, in either order, and matches them exactly', () => {
-    const { participation } = setUp()
-    participation.onIncluded(createDuty(10))
-    participation.onSigned(createDuty(10, { type: 'proposal' }), ids(4))
-    participation.onSigned(createDuty(10, { poolId: 2 as PoolId }), ids(4))
-    participation.onSigned(createDuty(11), ids(4))
-    assert.equal(participation.getObserved(TERM, members), undefined)
+  it('does not count a duty that no block has included', () => {
+    const { tracker, completeDuty } = setUp()
+    completeDuty(dutyIn(10), MEMBERS)
 
-    participation.onSigned(createDuty(10), ids(4, 2, 9))
-    assert.deepEqual(participation.getObserved(TERM, members), [10_000, 10_000, 10_000, 0])
+    tracker.onSigned(dutyIn(11), [ALICE])
+
+    assert.deepEqual(tracker.getObserved(TERM, MEMBERS), [FULL, FULL, FULL, FULL])
   })
 
-  it('does not credit a member of both clusters for duties that it signed with its old share', () => {
-    const { participation, pool, take } = setUp()
-    take(createDuty(29), members)
-    Object.assign(pool, { termStart: 30, terms: [...pool.terms, { drawId: 2, from: 34 }] })
-    take(createDuty(33), members)
+  it('counts a duty whose inclusion is reported before its signers', () => {
+    const { tracker } = setUp()
 
-    const next = ids(11, 5, 4, 2)
-    take(createDuty(34, { members: next }), ids(5, 4, 2))
-    assert.deepEqual(participation.getObserved(createTerm(30), next), [0, 10_000, 10_000, 10_000])
-    assert.deepEqual(participation.getObserved(TERM, members), [10_000, 10_000, 10_000, 10_000])
+    tracker.onIncluded(dutyIn(10))
+    tracker.onSigned(dutyIn(10), WITHOUT_DAVE)
+
+    assert.deepEqual(tracker.getObserved(TERM, MEMBERS), [FULL, FULL, FULL, 0])
   })
 
-  it('stores a signed participation under the JSON keys that are on disk already', () => {
-    const { store, open, participation } = setUp()
-    const signature = '0x01' as EcdsaSignature
-    const signed = { participation: [1, 2], votes: [{ memberIndex: 2 as MemberIndex, signature }] }
-    participation.saveSigned(TERM, signed)
+  it('counts a duty once, even if its inclusion is reported again', () => {
+    const { tracker, completeDuty } = setUp()
+    completeDuty(dutyIn(10), MEMBERS)
+    completeDuty(dutyIn(11), WITHOUT_DAVE)
 
-    const stored = JSON.parse(store.get('terms', '1/10') ?? '')
-    assert.deepEqual(stored.signed, { attendance: [1, 2], votes: [{ place: 2, signature }] })
-    assert.deepEqual(open().getSigned(TERM), signed)
+    tracker.onIncluded(dutyIn(11))
+
+    assert.deepEqual(tracker.getObserved(TERM, MEMBERS), [FULL, FULL, FULL, FULL / 2])
   })
 
-  it('starts from zero when the same cluster begins a last term', () => {
-    const { participation, pool, take } = setUp()
-    take(createDuty(29), members)
+  for (const [difference, otherDuty] of Object.entries({
+    type: dutyIn(10, { type: 'proposal' }),
+    pool: dutyIn(10, { poolId: 2 as PoolId }),
+    slot: dutyIn(11),
+  })) {
+    it(`does not match an inclusion with the signers of a duty of another ${difference}`, () => {
+      const { tracker } = setUp()
+
+      tracker.onIncluded(dutyIn(10))
+      tracker.onSigned(otherDuty, [ALICE])
+
+      assert.equal(tracker.getObserved(TERM, MEMBERS), undefined)
+    })
+  }
+
+  it('does not credit a member of both clusters in its new term for a duty that it signed with its old share', () => {
+    const { tracker, pool, completeDuty } = setUp()
+    const nextMembers = [DAVE, ERIN, ALICE, BOB]
+    completeDuty(dutyIn(29), MEMBERS)
+
+    // The rotation ends the term in epoch 30, but the old cluster keeps signing until epoch 34.
+    pool.termStart = 30 as Epoch
+    pool.terms.push({ drawId: 2, from: 34 as Epoch })
+    completeDuty(dutyIn(33), MEMBERS)
+    completeDuty(dutyIn(34, { members: nextMembers }), [ERIN, ALICE, BOB])
+
+    assert.deepEqual(tracker.getObserved(termFrom(30), nextMembers), [0, FULL, FULL, FULL])
+    assert.deepEqual(tracker.getObserved(TERM, MEMBERS), [FULL, FULL, FULL, FULL])
+  })
+
+  it('counts only the duties from epoch 80 on if the same cluster begins a new term then', () => {
+    const { tracker, pool, completeDuty } = setUp()
+    completeDuty(dutyIn(29), MEMBERS)
+
     pool.termStart = 80 as Epoch
-    take(createDuty(79), members)
-    take(createDuty(80), ids(4, 2, 9))
-    assert.deepEqual(participation.getObserved(createTerm(80), members), [10_000, 10_000, 10_000, 0])
+    completeDuty(dutyIn(79), MEMBERS)
+    completeDuty(dutyIn(80), WITHOUT_DAVE)
+
+    assert.deepEqual(tracker.getObserved(termFrom(80), MEMBERS), [FULL, FULL, FULL, 0])
+  })
+})
+
+describe('ParticipationTracker’s store', () => {
+  const signature = '0x01' as EcdsaSignature
+  const signed = { participation: [1, 2], votes: [{ memberIndex: 2 as MemberIndex, signature }] }
+
+  it('has a signed participation under the JSON keys that existing databases use', () => {
+    const { store, tracker } = setUp()
+
+    tracker.saveSigned(TERM, signed)
+
+    const stored = JSON.parse(store.get('terms', `${POOL_ID}/${TERM.termStart}`) ?? '')
+    assert.deepEqual(stored.signed, { attendance: [1, 2], votes: [{ place: 2, signature }] })
   })
 
-  it('keeps a whole mainnet term in one record across restarts, and deletes it once the term is paid', () => {
-    const { store, open } = setUp()
+  it('returns a signed participation after a restart', () => {
+    const { tracker, restart } = setUp()
 
-    for (let first = 10; first < 12_610; first += 900) {
-      const participation = open()
+    tracker.saveSigned(TERM, signed)
 
-      for (let epoch = first; epoch < first + 900; epoch++) {
-        participation.onSigned(createDuty(epoch), epoch % 2 === 0 ? members : ids(4, 2, 9))
-        participation.onIncluded(createDuty(epoch))
+    assert.deepEqual(restart().getSigned(TERM), signed)
+  })
+
+  it('keeps the counts of a whole mainnet term and its signed result in one record, across 14 restarts', () => {
+    const { store, restart } = setUp()
+    const EPOCHS_BETWEEN_RESTARTS = 900
+    let epoch: number = TERM.termStart
+
+    for (let run = 0; run < 14; run++) {
+      const tracker = restart()
+
+      for (let count = 0; count < EPOCHS_BETWEEN_RESTARTS; count++, epoch++) {
+        tracker.onSigned(dutyIn(epoch), epoch % 2 === 0 ? MEMBERS : WITHOUT_DAVE)
+        tracker.onIncluded(dutyIn(epoch))
       }
 
-      participation.save(() => false)
+      tracker.save(() => false)
     }
 
-    const signed = { participation: [1, 2, 3, 4], votes: [] }
-    open().saveSigned(TERM, signed)
-    assert.deepEqual(open().getObserved(TERM, members), [10_000, 10_000, 10_000, 5_000])
-    assert.deepEqual(open().getSigned(TERM), signed)
-    assert.equal(store.size(), 1)
+    restart().saveSigned(TERM, signed)
 
-    open().save(({ poolId, termStart }) => poolId === 1 && termStart === 10)
+    assert.deepEqual(restart().getObserved(TERM, MEMBERS), [FULL, FULL, FULL, FULL / 2])
+    assert.deepEqual(restart().getSigned(TERM), signed)
+    assert.equal(store.size(), 1)
+  })
+
+  it('drops a term’s record when `save` is told that this term is over', () => {
+    const { store, tracker, restart } = setUp()
+    tracker.saveSigned(TERM, signed)
+    const isOver = ({ poolId, termStart }: typeof TERM) => poolId === TERM.poolId && termStart === TERM.termStart
+
+    restart().save(isOver)
+
     assert.equal(store.size(), 0)
   })
 })

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import { getInterface } from '#client/contracts.ts'
 import { CLAIM_GAS, MIN_CLAIM_RATIO } from '#client/gas.ts'
 import type { Pool } from '#client/network-state.ts'
@@ -21,33 +20,45 @@ import { settle } from '#test/support/operator/duties.ts'
 import { memoryStore } from '#test/support/operator/pay.ts'
 import { createPayCase, findRevertReason, type ParticipationArgs } from '#test/support/simulation/pay/payroll.ts'
 
-const SLOTS = 8
-const TERM = 32
-const PROOF_AGE = 6
-const ids = (...values: readonly number[]) => values as readonly ProducerId[]
-const KNOWN = createPayCase(ids(4, 2, 3, 1))
-const { term, members, getOperatorKey } = KNOWN
-const ROTATION = { ceremony: { drawId: 2, isRotation: true, members: ids(5, 6, 7, 1), since: 100 as Epoch } }
+const SLOTS_PER_EPOCH = 8
+const TERM_EPOCHS = 32
+const MAX_PROOF_AGE_EPOCHS = 6
+/** Participation is in basis points. */
+const FULL = 10_000
 
-/** Returns a message with a participation that these members have signed. */
-function createSignedMessage(indices: readonly number[], of = term): PayMessage {
+// The pool's current cluster has the producers 4, 2, 3 and 1, in the order of their member indices. A term ends when a
+// rotation has drawn the next cluster, here 5, 6, 7 and 1. The pay is then split by a participation that three of the
+// current members have signed.
+const ids = (...values: readonly number[]) => values as readonly ProducerId[]
+const PAY_CASE = createPayCase(ids(4, 2, 3, 1))
+const { term, members, getOperatorKey } = PAY_CASE
+const ROTATION = { ceremony: { drawId: 2, isRotation: true, members: ids(5, 6, 7, 1), since: 100 as Epoch } }
+const CURRENT_MEMBER = 2
+const OTHER_CURRENT_MEMBER = 3
+const NEXT_MEMBER = 6
+const OUTSIDER = 8
+
+/** Returns a message about the pool's term, with the votes of these member indices for `signedTerm`. */
+function createSignedMessage(voters: readonly number[], signedTerm = term): PayMessage {
   const participation = [1, 2, 3, 4]
-  const digest = computeParticipationDigest(
-    'Participation',
-    getDomainSeparator({ ...KNOWN, contract: KNOWN.payroll }),
-    {
-      ...of,
-      participation,
-    },
-  )
-  const votes = indices.map((at) => ({
-    memberIndex: at as MemberIndex,
-    signature: signEcdsa(digest, getOperatorKey(members[at - 1] as ProducerId)),
+  const domainSeparator = getDomainSeparator({ ...PAY_CASE, contract: PAY_CASE.payroll })
+  const digest = computeParticipationDigest('Participation', domainSeparator, { ...signedTerm, participation })
+  const votes = voters.map((index) => ({
+    memberIndex: index as MemberIndex,
+    signature: signEcdsa(digest, getOperatorKey(members[index - 1] as ProducerId)),
   }))
   return { term, kind: 'signed', participation, votes }
 }
 
-/** Returns a producer's pay service on a mock chain. */
+const SIGNED_RESULT = createSignedMessage([1, 2, 3])
+
+/** Returns why the contract would reject a participation, or undefined if it would accept it. */
+const findContractRejection = (participation: unknown) => findRevertReason(PAY_CASE, participation as ParticipationArgs)
+
+/**
+ * Returns a producer's pay service on a mock chain in epoch 100. `fixture.pool` is the pool at the head, and
+ * `fixture.finalizedPool` the pool at the finalized block.
+ */
 function setUp(own: number, change: Partial<Pool> = {}) {
   const self = own as ProducerId
   const pool = mockPool({
@@ -57,9 +68,17 @@ function setUp(own: number, change: Partial<Pool> = {}) {
     validatorIndex: 7 as ValidatorIndex,
     ...change,
   })
-  const fixture = { block: 100 * SLOTS, pool, final: pool, payable: 0n, earned: 0n, maxProofAge: 0, hasShare: true }
+  const fixture = {
+    block: 100 * SLOTS_PER_EPOCH,
+    pool,
+    finalizedPool: pool,
+    claimable: 0n,
+    earned: 0n,
+    proofAgeEpochs: 0,
+    hasShare: true,
+  }
   const reads = [] as string[]
-  const sent = [] as Call[]
+  const transactions = [] as Call[]
   const messages = [] as (PayMessage & { to: ProducerId })[]
   const store = memoryStore()
   const handlers = { view: (_: ChainView): void => {}, message: (() => {}) as MessageHandler }
@@ -71,22 +90,22 @@ function setUp(own: number, change: Partial<Pool> = {}) {
   )
   const view = (): ChainView => ({
     head: { producers, pools: new Map([[pool.id, fixture.pool]]) },
-    finalized: { producers, pools: new Map([[pool.id, fixture.final]]) },
+    finalized: { producers, pools: new Map([[pool.id, fixture.finalizedPool]]) },
     headBlock: fixture.block,
-    finalizedBlock: fixture.block - 2 * SLOTS,
+    finalizedBlock: fixture.block - 2 * SLOTS_PER_EPOCH,
     finalizedTimestamp: 0,
   })
   const contracts = partialMock<Contracts>({
-    chainId: KNOWN.chainId,
-    addresses: { payroll: KNOWN.payroll },
-    parameters: { term: TERM, maxProofAge: PROOF_AGE },
+    chainId: PAY_CASE.chainId,
+    addresses: { payroll: PAY_CASE.payroll },
+    parameters: { term: TERM_EPOCHS, maxProofAge: MAX_PROOF_AGE_EPOCHS },
     async read({ method, args }: Call) {
       reads.push(method)
       if (method === 'getPooledEthByShares') return args[0]
-      return { shares: method === 'claimablePay' ? fixture.payable : fixture.earned, cdt: 0n }
+      return { shares: method === 'claimablePay' ? fixture.claimable : fixture.earned, cdt: 0n }
     },
     async send(call: Call) {
-      sent.push(call)
+      transactions.push(call)
       if (call.method === 'endLastTerm') fixture.earned = 0n
       return { status: 'included', hash: '0x', blockNumber: 1, gasUsed: 1n }
     },
@@ -108,7 +127,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
         verifyEcdsa,
         log: recordingLog(),
         gasPrice: async () => 1n,
-        beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: SLOTS } },
+        beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: SLOTS_PER_EPOCH } },
         clock: { now: () => (fixture.block * 12_000) as Milliseconds, at: () => () => {} },
         chain: { view, onChange: listen('view') },
         network: {
@@ -122,16 +141,16 @@ function setUp(own: number, change: Partial<Pool> = {}) {
         shares: { pools: () => (fixture.hasShare ? [term] : []) },
         proofs: {
           proveValidatorBalance: async () =>
-            partialMock({ state: { header: { slot: fixture.block - fixture.maxProofAge * SLOTS } } }),
+            partialMock({ state: { header: { slot: fixture.block - fixture.proofAgeEpochs * SLOTS_PER_EPOCH } } }),
         },
-        participation: new ParticipationTracker({ store, slotsPerEpoch: SLOTS, getPool: () => fixture.pool }),
+        participation: new ParticipationTracker({ store, slotsPerEpoch: SLOTS_PER_EPOCH, getPool: () => fixture.pool }),
       },
       controller.signal,
     )
 
   /** Advances the chain by some epochs, block by block. */
-  const pass = async (epochs: number): Promise<void> => {
-    for (let i = 0; i < epochs * SLOTS; i++) {
+  const passEpochs = async (epochs: number): Promise<void> => {
+    for (let i = 0; i < epochs * SLOTS_PER_EPOCH; i++) {
       fixture.block++
       handlers.view(view())
       await settle()
@@ -140,163 +159,285 @@ function setUp(own: number, change: Partial<Pool> = {}) {
 
   const receive = (from: number, message: PayMessage | Uint8Array): void =>
     handlers.message(from as ProducerId, message instanceof Uint8Array ? message : encodePayMessage(message))
-  return { fixture, store, reads, sent, messages, start, pass, controller, receive }
+  return { fixture, store, reads, transactions, messages, start, passEpochs, controller, receive }
 }
 
-describe('startPay', () => {
-  it('sends nothing during a term, and broadcasts its report once the next cluster is drawn', async () => {
-    const { fixture, messages, start, pass } = setUp(2)
+describe('the pay service of a current member', () => {
+  it('sends no message during a term', async () => {
+    const { messages, start, passEpochs } = setUp(CURRENT_MEMBER)
     start()
-    await pass(2)
-    assert.equal(messages.length, 0)
+
+    await passEpochs(2)
+
+    assert.deepEqual(messages, [])
+  })
+
+  it('sends its report to the other current members in the block in which the next cluster is drawn', async () => {
+    const { fixture, messages, start, passEpochs } = setUp(CURRENT_MEMBER)
+    start()
 
     fixture.pool = { ...fixture.pool, ...ROTATION }
-    await pass(1 / SLOTS)
-    assert.deepEqual(
-      messages.map(({ to, kind }) => `${kind} ${to}`),
-      ['reports 4', 'reports 3', 'reports 1'],
-    )
+    await passEpochs(1 / SLOTS_PER_EPOCH)
+
+    const sent = messages.map(({ kind, to }) => `${kind} to ${to}`)
+    assert.deepEqual(sent, ['reports to 4', 'reports to 3', 'reports to 1'])
   })
 
-  it('reports the others as fully participating if it has no records, and itself as absent without a share', async () => {
-    const reports = [true, false].map(async (hasShare) => {
-      const { fixture, messages, start } = setUp(2, ROTATION)
+  for (const { title, hasShare, expected } of [
+    { title: 'reports everyone as fully present', hasShare: true, expected: [FULL, FULL, FULL, FULL] },
+    {
+      title: 'reports only itself as absent for lack of a key share',
+      hasShare: false,
+      expected: [FULL, 0, FULL, FULL],
+    },
+  ]) {
+    it(`${title}, if it has no records of the term`, async () => {
+      const { fixture, messages, start } = setUp(CURRENT_MEMBER, ROTATION)
       fixture.hasShare = hasShare
+
       start()
-      await setImmediate()
-      return messages[0]?.kind === 'reports' && messages[0].reports[0]?.participation.join()
+      await settle()
+
+      const [message] = messages
+      assert.equal(message?.kind, 'reports')
+      assert.deepEqual(message.reports[0]?.participation, expected)
     })
-    assert.deepEqual(await Promise.all(reports), ['10000,10000,10000,10000', '10000,0,10000,10000'])
-  })
+  }
 
-  it('returns empty arguments for a pool without a validator index, and is ready when the index appears', async () => {
-    const { fixture, start, receive } = setUp(2, { ...ROTATION, stage: 'deposited', validatorIndex: undefined })
-    const evidence = start()
-    const [, , ...types] = getInterface('ceremonies').getFunction('endTerm')?.inputs ?? []
-    getInterface('ceremonies')
-      .getAbiCoder()
-      .encode(types, (await evidence.getEndTermArgs(term.poolId)) ?? [])
-    fixture.pool = { ...fixture.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
-    assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
-
-    receive(3, createSignedMessage([1, 2, 3]))
-    assert.equal(
-      findRevertReason(KNOWN, (await evidence.getEndTermArgs(term.poolId))?.[0] as ParticipationArgs),
-      undefined,
-    )
-  })
-
-  it('throws if the balance proof would be too old in the next epoch', async () => {
-    const { fixture, start, receive } = setUp(2, ROTATION)
-    const evidence = start()
-    receive(3, createSignedMessage([1, 2, 3]))
-    fixture.maxProofAge = PROOF_AGE - 1
-    assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
-
-    fixture.maxProofAge = PROOF_AGE
-    await assert.rejects(evidence.getEndTermArgs(term.poolId), { code: 'NOT_FOUND' })
-  })
-
-  it('as a next member, requests the result from each peer in turn, and accepts only what the contract would', async () => {
-    const { messages, start, pass, receive } = setUp(6, ROTATION)
-    const evidence = start()
-    await pass(1)
-    assert.deepEqual(
-      [...new Set(messages.map(({ to, kind }) => `${kind} ${to}`))].sort().join(),
-      [1, 2, 3, 4, 5, 7].map((to) => `request ${to}`).join(),
-    )
-
-    receive(1, createSignedMessage([1, 2]))
-    receive(2, createSignedMessage([1, 1, 2]))
-    receive(3, createSignedMessage([1, 2, 3], { ...term, termStart: 67 as Epoch }))
-    receive(8, createSignedMessage([1, 2, 3]))
-    for (let i = 0; i < 200; i++) receive(1 + (i % 8), new Uint8Array(i).fill(i % 5))
-    assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
-
-    receive(5, createSignedMessage([1, 3, 4]))
-    assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
-  })
-
-  it('stores the signed participation until the next term is finalized, and limits its replies per block', async () => {
-    const { fixture, store, messages, start, pass, receive } = setUp(2, ROTATION)
+  it('answers four requests per block of a next member with the stored result after a restart, and none of an outsider', () => {
+    const { messages, start, receive } = setUp(CURRENT_MEMBER, ROTATION)
     start()
-    receive(3, createSignedMessage([1, 2, 3]))
+    receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
     messages.length = 0
 
-    const restarted = start()
-    for (let i = 0; i < 50; i++) for (const from of [6, 8]) receive(from, { term, kind: 'request' })
-    assert.deepEqual(messages, Array(4).fill({ ...createSignedMessage([1, 2, 3]), to: 6 }))
+    start()
 
-    // A reorganization removes the end of the term.
-    fixture.pool = { ...fixture.pool, ceremony: undefined, termStart: 101 as Epoch }
-    await pass(2)
-    fixture.pool = fixture.final
-    await pass(1)
-    assert.notEqual(await restarted.getEndTermArgs(term.poolId), undefined)
+    for (let count = 0; count < 50; count++) {
+      receive(NEXT_MEMBER, { term, kind: 'request' })
+      receive(OUTSIDER, { term, kind: 'request' })
+    }
 
-    fixture.pool = { ...fixture.pool, ceremony: undefined, termStart: 103 as Epoch }
-    fixture.final = fixture.pool
-    await pass(1)
-    assert.equal(store.size(), 0)
+    assert.deepEqual(messages, Array(4).fill({ ...SIGNED_RESULT, to: NEXT_MEMBER }))
   })
 
-  it('as a next member, deletes the participation if the pool ends before its rotation', async () => {
-    const { fixture, store, start, pass, receive } = setUp(6, ROTATION)
+  it('still has the result if a reorg undoes the start of the next term', async () => {
+    const { fixture, start, passEpochs, receive } = setUp(CURRENT_MEMBER, ROTATION)
+    const duringRotation = fixture.pool
+    const service = start()
+    receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
+
+    fixture.pool = { ...duringRotation, ceremony: undefined, termStart: 101 as Epoch }
+    await passEpochs(2)
+    fixture.pool = duringRotation
+    await passEpochs(1)
+
+    assert.notEqual(await service.getEndTermArgs(term.poolId), undefined)
+  })
+
+  it('deletes the stored result once the start of the next term is finalized', async () => {
+    const { fixture, store, start, passEpochs, receive } = setUp(CURRENT_MEMBER, ROTATION)
     start()
-    receive(3, createSignedMessage([1, 2, 3]))
+    receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
+    assert.equal(store.size(), 1)
+
+    fixture.pool = { ...fixture.pool, ceremony: undefined, termStart: 101 as Epoch }
+    fixture.finalizedPool = fixture.pool
+    await passEpochs(1)
+
+    assert.equal(store.size(), 0)
+  })
+})
+
+describe('the pay service of a member of the next cluster', () => {
+  it('requests the result from every other member of both clusters within an epoch', async () => {
+    const { messages, start, passEpochs } = setUp(NEXT_MEMBER, ROTATION)
+    start()
+
+    await passEpochs(1)
+
+    const sent = new Set(messages.map(({ kind, to }) => `${kind} to ${to}`))
+    assert.deepEqual(sent, new Set([1, 2, 3, 4, 5, 7].map((to) => `request to ${to}`)))
+  })
+
+  for (const { flaw, message, from = CURRENT_MEMBER } of [
+    { flaw: 'has only two votes', message: createSignedMessage([1, 2]) },
+    { flaw: 'has one member’s vote twice', message: createSignedMessage([1, 1, 2]) },
+    {
+      flaw: 'was signed for another term',
+      message: createSignedMessage([1, 2, 3], { ...term, termStart: 67 as Epoch }),
+    },
+    { flaw: 'comes from a producer in neither cluster', message: SIGNED_RESULT, from: OUTSIDER },
+  ]) {
+    it(`ignores a result that ${flaw}`, async () => {
+      const { start, receive } = setUp(NEXT_MEMBER, ROTATION)
+      const service = start()
+
+      receive(from, message)
+
+      assert.equal(await service.getEndTermArgs(term.poolId), undefined)
+    })
+  }
+
+  it('accepts a valid result from another next member, even after 200 malformed messages', async () => {
+    const { start, receive } = setUp(NEXT_MEMBER, ROTATION)
+    const otherNextMember = 5
+    const service = start()
+    for (let length = 0; length < 200; length++) receive(1 + (length % 8), new Uint8Array(length).fill(length % 5))
+    assert.equal(await service.getEndTermArgs(term.poolId), undefined)
+
+    receive(otherNextMember, createSignedMessage([1, 3, 4]))
+
+    assert.notEqual(await service.getEndTermArgs(term.poolId), undefined)
+  })
+
+  it('deletes the stored result if the pool ends before its rotation is complete', async () => {
+    const { fixture, store, start, passEpochs, receive } = setUp(NEXT_MEMBER, ROTATION)
+    start()
+    receive(CURRENT_MEMBER, SIGNED_RESULT)
     assert.equal(store.size(), 1)
 
     fixture.pool = { ...fixture.pool, ceremony: undefined, clusterStage: 'retired' }
-    fixture.final = fixture.pool
-    await pass(1)
+    fixture.finalizedPool = fixture.pool
+    await passEpochs(1)
+
     assert.equal(store.size(), 0)
   })
+})
 
-  it('uses no participation of an overdue term for the last term that follows it', async () => {
-    const { fixture, sent, messages, start, pass, receive } = setUp(2, ROTATION)
-    start()
-    receive(3, createSignedMessage([1, 2, 3]))
-    fixture.pool = { ...fixture.pool, ceremony: undefined, stage: 'stopped', termStart: 101 as Epoch }
-    fixture.earned = 9n
-    await pass(2)
-    assert.deepEqual(sent, [])
-    assert.equal(messages.at(-1)?.term.termStart, 101)
+// A rotation passes these arguments to the contract's `endTerm`: the signed participation and a balance proof.
+describe('the pay service’s getEndTermArgs', () => {
+  const WITHOUT_INDEX = { ...ROTATION, stage: 'deposited', validatorIndex: undefined } as const
+
+  it('returns placeholders that fit the contract’s ABI for a pool without a validator index', async () => {
+    const ceremonies = getInterface('ceremonies')
+    const participationAndProofTypes = ceremonies.getFunction('endTerm')?.inputs.slice(2) ?? assert.fail()
+    const service = setUp(CURRENT_MEMBER, WITHOUT_INDEX).start()
+
+    const args = await service.getEndTermArgs(term.poolId)
+
+    assert.doesNotThrow(() => ceremonies.getAbiCoder().encode(participationAndProofTypes, args ?? []))
   })
 
+  it('waits for a signed result once the validator index appears, and returns it as the contract accepts it', async () => {
+    const { fixture, start, receive } = setUp(CURRENT_MEMBER, WITHOUT_INDEX)
+    const service = start()
+    fixture.pool = { ...fixture.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
+    assert.equal(await service.getEndTermArgs(term.poolId), undefined)
+
+    receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
+
+    const [participation] = (await service.getEndTermArgs(term.poolId)) ?? assert.fail()
+    assert.equal(findContractRejection(participation), undefined)
+  })
+
+  it('accepts a balance proof that will still be fresh enough in the next epoch', async () => {
+    const { fixture, start, receive } = setUp(CURRENT_MEMBER, ROTATION)
+    const service = start()
+    receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
+
+    fixture.proofAgeEpochs = MAX_PROOF_AGE_EPOCHS - 1
+
+    assert.notEqual(await service.getEndTermArgs(term.poolId), undefined)
+  })
+
+  it('throws if the balance proof would be too old in the next epoch', async () => {
+    const { fixture, start, receive } = setUp(CURRENT_MEMBER, ROTATION)
+    const service = start()
+    receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
+
+    fixture.proofAgeEpochs = MAX_PROOF_AGE_EPOCHS
+
+    await assert.rejects(service.getEndTermArgs(term.poolId), { code: 'NOT_FOUND' })
+  })
+})
+
+// No rotation ends a pool's last term, so a member sends `endLastTerm` itself.
+describe('the pay service, for a pool’s last term', () => {
+  const SOME_PAY = 9n
+
+  async function endLastTerm(stage: Pool['stage']) {
+    const context = setUp(CURRENT_MEMBER, { stage })
+    context.fixture.earned = SOME_PAY
+    context.start()
+    await context.passEpochs(1)
+    context.receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
+    await context.passEpochs(1)
+    return context
+  }
+
   for (const stage of ['stopped', 'closed'] as const) {
-    it(`ends the last term of a ${stage} pool in its turn, and then forgets the pool`, async () => {
-      const { fixture, store, reads, sent, start, pass, receive } = setUp(2, { stage })
-      fixture.earned = 9n
-      start()
-      await pass(1)
-      receive(3, createSignedMessage([1, 2, 3]))
-      await pass(1)
-      assert.equal(sent[0]?.method, 'endLastTerm')
-      assert.equal(findRevertReason(KNOWN, sent[0]?.args[1] as ParticipationArgs), undefined)
+    it(`ends the term of a ${stage} pool with a participation that the contract accepts`, async () => {
+      const { transactions } = await endLastTerm(stage)
 
-      await pass(4)
+      const { method, args } = transactions[0] ?? assert.fail()
+      const [, participation] = args
+      assert.equal(method, 'endLastTerm')
+      assert.equal(findContractRejection(participation), undefined)
+    })
 
-      const counts = () => [sent.length, reads.filter((method) => method === 'earned').length]
-      const before = counts()
-      await pass(4)
-      assert.deepEqual(counts(), before)
-      assert.equal(sent.length, 1)
+    it(`forgets a ${stage} pool after that: it sends nothing more, stops reading its pay and deletes its record`, async () => {
+      const { store, reads, transactions, passEpochs } = await endLastTerm(stage)
+      await passEpochs(4)
+      reads.length = 0
+
+      await passEpochs(4)
+
+      assert.equal(transactions.length, 1)
+      assert.ok(!reads.includes('earned'))
       assert.equal(store.size(), 0)
     })
   }
 
-  it('claims its own pay twice a term, if it is worth the gas, until it is stopped', async () => {
-    const { fixture, sent, start, pass, controller } = setUp(2)
+  it('starts a new agreement instead of using the result of the overdue term before it', async () => {
+    const { fixture, transactions, messages, start, passEpochs, receive } = setUp(CURRENT_MEMBER, ROTATION)
+    const lastTermStart = 101 as Epoch
     start()
-    fixture.payable = MIN_CLAIM_RATIO * CLAIM_GAS - 1n
-    await pass(TERM)
-    fixture.payable += 1n
-    await pass(TERM)
+    receive(OTHER_CURRENT_MEMBER, SIGNED_RESULT)
+
+    fixture.pool = { ...fixture.pool, ceremony: undefined, stage: 'stopped', termStart: lastTermStart }
+    fixture.earned = SOME_PAY
+    await passEpochs(2)
+
+    assert.deepEqual(transactions, [])
+    assert.equal(messages.at(-1)?.term.termStart, lastTermStart)
+  })
+})
+
+describe('the pay service, claiming its producer’s pay', () => {
+  /** The smallest claim that is worth its gas, at the mock chain's gas price of 1 wei. */
+  const SMALLEST_CLAIM = MIN_CLAIM_RATIO * CLAIM_GAS
+
+  it('claims twice a term if the pay is worth the gas', async () => {
+    const { fixture, transactions, start, passEpochs } = setUp(CURRENT_MEMBER)
+    start()
+    await settle()
+    fixture.claimable = SMALLEST_CLAIM
+
+    await passEpochs(TERM_EPOCHS)
+
+    const calls = transactions.map(({ method, args }) => ({ method, args }))
+    assert.deepEqual(calls, Array(2).fill({ method: 'claimPay', args: [CURRENT_MEMBER] }))
+  })
+
+  it('does not claim pay that is one wei too small', async () => {
+    const { fixture, transactions, start, passEpochs } = setUp(CURRENT_MEMBER)
+    fixture.claimable = SMALLEST_CLAIM - 1n
+    start()
+
+    await passEpochs(TERM_EPOCHS)
+
+    assert.deepEqual(transactions, [])
+  })
+
+  it('claims nothing after it is stopped', async () => {
+    const { fixture, transactions, start, passEpochs, controller } = setUp(CURRENT_MEMBER)
+    start()
+    await settle()
+
     controller.abort()
-    await pass(TERM)
-    assert.deepEqual(
-      sent.map(({ method, args }) => `${method} ${args}`),
-      ['claimPay 2', 'claimPay 2'],
-    )
+    fixture.claimable = SMALLEST_CLAIM
+    await passEpochs(TERM_EPOCHS)
+
+    assert.deepEqual(transactions, [])
   })
 })
