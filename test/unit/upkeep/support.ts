@@ -138,11 +138,16 @@ export function getProofCall<Kind extends ProofCall['kind']>(kind: Kind, call: C
 
 const STAKING_POOL: Hex = `0x${'cc'.repeat(20)}`
 
-/** A chain in memory with operators of all its producers. Calls that `due` names go through, all others are refused. */
+/**
+ * A mock chain on which real upkeep services run. It begins in epoch 1,001, one epoch after the last balance proof, with
+ * nothing due. A call has a label such as "pools.report". The contracts refuse every call whose label is not in `due`.
+ */
 export class UpkeepFixture {
   readonly log = { ...recordingLog(), tasks: new TaskMonitor(() => 0) }
   getFinality = async () => ({ finalized: { epoch: this.epoch - 2 } })
+  /** The calls that were accepted. `by` is the sender's first producer. */
   readonly sent: { readonly by: number; readonly label: string; readonly call: Call }[] = []
+  /** The kind of each proof that an operator has asked its prover for. */
   readonly proven: string[] = []
   readonly answers: Answers
   /** Labels of calls that go through, and what happens then. */
@@ -241,6 +246,7 @@ export class UpkeepFixture {
     return { ...ports, ...provable, ...memory, signal: this.#stop.signal, send: ports.contracts.send }
   }
 
+  /** Returns the labels of the calls that were accepted, in order. */
   labels(): readonly string[] {
     return this.sent.map(({ label }) => label)
   }

@@ -2,10 +2,13 @@ import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import { listIds, type Pool } from '#client/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
-import type { Call } from '#contracts/ports.ts'
+import { type Call, DEADLINE_URGENCY } from '#contracts/ports.ts'
+import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { getSlotTimestamp } from '#upkeep/task.ts'
 import { MAX_POOLS_PER_LANE } from '#upkeep/tasks/lanes.ts'
 import { reportChanges } from '#upkeep/tasks/pools.ts'
+import { hasOverdueRequest } from '#upkeep/tasks/wind-down.ts'
 import {
   type Answers,
   createNetworkState,
@@ -24,220 +27,321 @@ const GWEI = 10n ** 9n
 let fixture: UpkeepFixture
 afterEach(() => fixture?.stop())
 
-// test/contracts/upkeep.test.ts has the tasks on the real contracts. Here are sizes, fees and urgencies.
-describe('Tasks with proofs', () => {
-  const begin = (pools: readonly Pool[], answers: Answers = {}): UpkeepFixture => {
-    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), answers).start(1)
-    return fixture
+// test/contracts/upkeep.test.ts runs the tasks on the real contracts. These tests cover sizes, fees and urgencies.
+
+/** Starts the only operator of a network with these pools, in epoch 1,001. The finalized epoch is two behind. */
+function startNetwork(pools: readonly Pool[], answers: Answers = {}): void {
+  fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), answers).start(1)
+}
+
+/** Lets the contracts accept a call, such as "pools.report". */
+const accept = (label: string): void => void fixture.due.set(label, () => undefined)
+const getFirstCall = (): Call => fixture.sent[0]?.call ?? assert.fail('nothing was sent')
+
+describe('the upkeep of a draw whose seed is of epoch 999', () => {
+  const SEED_IS_FINAL = 1_002 as Epoch
+
+  function startWithPendingDraw(): void {
+    startNetwork([], { 'clusters.oldestRequest': 1_000n, 'clusters.nextDrawId': 4n, 'clusters.getSeedEpoch': 999n })
+    accept('clusters.draw')
   }
 
-  it('draw when the seed is final', async () => {
-    begin([], { 'clusters.oldestRequest': 1_000n, 'clusters.nextDrawId': 4n, 'clusters.getSeedEpoch': 999n })
-    fixture.due.set('clusters.draw', () => undefined)
+  it('proves nothing until an epoch after the seed’s is finalized, and then draws', async () => {
+    startWithPendingDraw()
     await fixture.blocks(2)
     assert.deepEqual(fixture.proven, [])
 
-    fixture.epoch = 1_002 as Epoch
-
-    const getMaxCandidates = (call: Call | undefined) => getProofCall('draw', call).maxCandidates
-    fixture.estimateGas = (call) => (getMaxCandidates(call) > 100 ? undefined : 9_000_000n)
+    fixture.epoch = SEED_IS_FINAL
     await fixture.blocks(1)
+
     assert.deepEqual(fixture.labels(), ['clusters.draw'])
-    assert.equal(getMaxCandidates(fixture.sent[0]?.call), 64, 'as many candidates as the gas allows')
   })
 
-  it('report changed validators, all urgently except for a new index', async () => {
-    const stages = ['deposited', 'deposited', 'indexed', 'indexed', 'exiting', 'exiting', 'stopped', 'stopped'] as const
-    begin(stages.map((stage, at) => createPool(at + 1, { stage })))
+  it('halves the candidates to 64 if a draw among more than 100 runs out of gas', async () => {
+    startWithPendingDraw()
+    fixture.epoch = SEED_IS_FINAL
+    fixture.estimateGas = (call) => (getProofCall('draw', call).maxCandidates > 100 ? undefined : 9_000_000n)
 
-    const [exiting, exited] = [1_002, 1_001].map((exitEpoch) => ({ exitEpoch, withdrawableEpoch: exitEpoch + 256 }))
-    fixture.validators = [
-      createValidator(2),
-      createValidator(3),
-      createValidator(4, exiting),
-      createValidator(5, exiting),
-      createValidator(6, exited),
-      createValidator(7, { ...exited, slashed: true }),
-      createValidator(8, { exitEpoch: 700, withdrawableEpoch: 1_001, balance: 5n as never }),
-    ]
-    fixture.due.set('pools.report', () => undefined)
     await fixture.blocks(1)
 
-    const reports = fixture.sent.map((sent) => {
-      const { pool, minStatus } = getProofCall('report', sent.call)
-      return `${pool.id} ${minStatus.stage} ${sent.call.urgency ?? 1}`
-    })
-    assert.deepEqual(reports.sort(), ['2 indexed 1', '4 exiting 10', '6 stopped 10', '7 stopped 10', '8 closed 10'])
+    assert.equal(getProofCall('draw', getFirstCall()).maxCandidates, 64)
+  })
+})
+
+describe('the upkeep of a pool’s stage', () => {
+  const EXITING = { exitEpoch: 1_002, withdrawableEpoch: 1_258 }
+  const EXITED = { exitEpoch: 1_001, withdrawableEpoch: 1_257 }
+  const WITHDRAWN = { exitEpoch: 700, withdrawableEpoch: 1_001, balance: 5n as never }
+
+  /** Makes a block with one pool, and returns the reports that are sent. Without `validator` the pool has none. */
+  async function listReports(stage: Pool['stage'], validator?: Partial<ValidatorInfo>) {
+    startNetwork([createPool(1, { stage })])
+    fixture.validators = validator === undefined ? [] : [createValidator(1, validator)]
+    accept('pools.report')
+    await fixture.blocks(1)
+    return fixture.sent.map(({ call }) => ({
+      stage: getProofCall('report', call).minStatus.stage,
+      urgency: call.urgency ?? 1,
+    }))
+  }
+
+  it('reports a deposited pool’s new validator index without urgency', async () => {
+    assert.deepEqual(await listReports('deposited', {}), [{ stage: 'indexed', urgency: 1 }])
   })
 
-  it('back off after a reverted report, but report a slashing at once', async () => {
-    begin([createPool(1, { stage: 'deposited' })])
+  for (const { from, to, event, validator } of [
+    { from: 'indexed', to: 'exiting', event: 'begins to exit', validator: EXITING },
+    { from: 'exiting', to: 'stopped', event: 'has exited', validator: EXITED },
+    { from: 'stopped', to: 'stopped', event: 'is slashed after its exit', validator: { ...EXITED, slashed: true } },
+    { from: 'stopped', to: 'closed', event: 'has been withdrawn', validator: WITHDRAWN },
+  ] as const) {
+    it(`urgently reports a pool as ${to} when its validator ${event}`, async () => {
+      assert.deepEqual(await listReports(from, validator), [{ stage: to, urgency: DEADLINE_URGENCY }])
+    })
+  }
+
+  for (const { stage, condition, validator } of [
+    { stage: 'deposited', condition: 'has no validator yet', validator: undefined },
+    { stage: 'indexed', condition: 'is active', validator: {} },
+    { stage: 'exiting', condition: 'has not reached its exit epoch', validator: EXITING },
+  ] as const) {
+    it(`sends no report while a pool in the stage "${stage}" ${condition}`, async () => {
+      assert.deepEqual(await listReports(stage, validator), [])
+    })
+  }
+
+  /** Starts a network whose contract refuses the report of a new index, and makes three blocks in each of three epochs. */
+  async function failToReport(): Promise<readonly number[]> {
+    const epochsOfAttempts: number[] = []
+    startNetwork([createPool(1, { stage: 'deposited' })])
     fixture.validators = [createValidator(1)]
 
-    for (const [epoch, tries] of [
-      [1_001, 1],
-      [1_002, 2],
-      [1_003, 2],
-    ]) {
+    for (const epoch of [1_001, 1_002, 1_003]) {
       fixture.epoch = epoch as Epoch
       await fixture.blocks(3)
-      assert.equal(fixture.proven.length, tries)
+      epochsOfAttempts.push(...fixture.proven.splice(0).map(() => epoch))
     }
+
+    return epochsOfAttempts
+  }
+
+  it('backs off for one epoch, and then for longer, if a report reverts', async () => {
+    assert.deepEqual(await failToReport(), [1_001, 1_002])
+  })
+
+  it('reports a slashing immediately, even while it backs off from another report of that pool', async () => {
+    await failToReport()
 
     fixture.validators = [createValidator(1, { slashed: true, exitEpoch: 1_010 })]
     await fixture.blocks(1)
-    assert.equal(fixture.proven.length, 3)
-  })
 
-  it('withdraw from pools if open requests lack ETH and a pool can provide it', async () => {
-    begin([createPool(1), createPool(2)], {
+    assert.deepEqual(fixture.proven, ['report'])
+  })
+})
+
+describe('the upkeep of withdrawal requests that lack 50 ETH, of which 10 are on their way', () => {
+  function startWithShortfall(): void {
+    startNetwork([createPool(1), createPool(2, { stage: 'stopped' })], {
       'stakingPool.freeEther': -50n * ETHER,
       'poolWithdrawals.pendingEther': 10n * ETHER,
       'poolWithdrawals.candidates': [2n, 1n],
       'poolWithdrawals.lastBeaconWithdrawal': { amount: 0n, epoch: 0n, dueEpoch: 0n, isExit: false },
     })
-    fixture.due.set('poolWithdrawals.withdrawFromPools', () => undefined)
+    accept('poolWithdrawals.withdrawFromPools')
+  }
+
+  it('asks the contract’s candidates for the other 40 ETH, with a request fee for each', async () => {
+    startWithShortfall()
+    fixture.validators = [createValidator(1), createValidator(2)]
+
+    await fixture.blocks(1)
+
+    const { shortfall, candidates } = getProofCall('withdraw', getFirstCall())
+    assert.equal(shortfall, 40n * ETHER)
+    assert.deepEqual(candidates, [2, 1])
+    assert.equal(getFirstCall().value, 2n * fixture.maxExitFee)
+  })
+
+  it('waits while one pool is too young and the other has exited, and asks as soon as one can provide ETH', async () => {
+    startWithShortfall()
     fixture.validators = [createValidator(1, { activationEpoch: 900 }), createValidator(2, { exitEpoch: 990 })]
-    fixture.network = createNetworkState([createProducer(1)], [createPool(1), createPool(2, { stage: 'stopped' })])
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), [])
 
     fixture.validators = [createValidator(1), createValidator(2)]
     await fixture.blocks(1)
 
-    const { call } = fixture.sent[0] ?? assert.fail('nothing sent')
-    const { shortfall, candidates } = getProofCall('withdraw', call)
-    assert.equal(shortfall, 40n * ETHER)
-    assert.deepEqual(candidates, [2, 1])
-    assert.equal(call.value, 14n)
-  })
-
-  it('confirm unconfirmed withdrawals, once a state of a later epoch is provable', async () => {
-    const createRequest = (id: number) => ({
-      amount: id === 1 || id === 4 ? 0n : 32n * GWEI,
-      epoch: 1_001n,
-      dueEpoch: id === 2 ? 1_050n : 0n,
-      isExit: false,
-    })
-    begin(
-      [1, 2, 3, 4].map((id) => createPool(id)),
-      { 'poolWithdrawals.pendingEther': 64n * ETHER, 'poolWithdrawals.lastBeaconWithdrawal': createRequest },
-    )
-    fixture.due.set('poolWithdrawals.confirmWithdrawal', () => undefined)
-    await fixture.blocks(1)
-    assert.deepEqual(fixture.labels(), [])
-
-    fixture.epoch = 1_002 as Epoch
-    await fixture.blocks(1)
-    assert.deepEqual(
-      fixture.sent.map(({ call }) => getProofCall('confirmWithdrawal', call).pool.id),
-      [3],
-    )
+    assert.deepEqual(fixture.labels(), ['poolWithdrawals.withdrawFromPools'])
   })
 })
 
-describe('windDownTask', () => {
-  it('sends twice the current request fee plus 1 gwei for each exit, and not --max-exit-fee', async () => {
-    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
-      'stakingPool.isWoundDown': true,
+// A pool's withdrawal is confirmed by a proof that the beacon chain has accepted it. That sets its `dueEpoch`.
+describe('the upkeep of withdrawals that pools were asked for in epoch 1,001', () => {
+  const NEVER_ASKED = { amount: 0n, epoch: 1_001n, dueEpoch: 0n, isExit: false }
+  const UNCONFIRMED = { ...NEVER_ASKED, amount: 32n * GWEI }
+  const CONFIRMED = { ...UNCONFIRMED, dueEpoch: 1_050n }
+
+  function startWithWithdrawals(withdrawalsByPool: readonly object[]): void {
+    const pools = withdrawalsByPool.map((_, index) => createPool(index + 1))
+    startNetwork(pools, {
+      'poolWithdrawals.pendingEther': 64n * ETHER,
+      'poolWithdrawals.lastBeaconWithdrawal': (poolId: number) => withdrawalsByPool[poolId - 1],
     })
-    fixture.maxExitFee = ETHER / 100n
-    fixture.requestFee = 5n
-    fixture.validators = [createValidator(1), createValidator(2)]
-    fixture.due.set('poolWithdrawals.exitAll', () => undefined)
-    await fixture.start(1).blocks(3)
-    assert.equal(fixture.sent[0]?.call.value, 2n * (GWEI + 10n))
+    accept('poolWithdrawals.confirmWithdrawal')
+  }
+
+  it('confirms nothing in that same epoch', async () => {
+    startWithWithdrawals([UNCONFIRMED])
+
+    await fixture.blocks(1)
+
+    assert.deepEqual(fixture.labels(), [])
   })
 
-  it('declares the wind-down if balances are no longer proven, and then exits the pools', async () => {
-    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
-      'windDown.declarableFrom': 0n,
-    }).start(1)
+  it('confirms only the unconfirmed withdrawal in the next epoch', async () => {
+    startWithWithdrawals([NEVER_ASKED, CONFIRMED, UNCONFIRMED, NEVER_ASKED])
+    await fixture.blocks(1)
+
+    fixture.epoch = 1_002 as Epoch
+    await fixture.blocks(1)
+
+    const confirmedPools = fixture.sent.map(({ call }) => getProofCall('confirmWithdrawal', call).pool.id)
+    assert.deepEqual(confirmedPools, [3])
+  })
+})
+
+describe('windDownTask, before the wind-down', () => {
+  it('declares it if balances are no longer proven, but first waits for the grace period after its own outage', async () => {
+    const LAST_PROOF_EPOCH = 1_000
+    const GRACE_EPOCHS = 3 * RULES.attemptLength
+    const restartEpoch = LAST_PROOF_EPOCH + RULES.windDownAfter
+    startNetwork([createPool(1), createPool(2)], { 'windDown.declarableFrom': 0n })
     fixture.validators = [createValidator(1), createValidator(2, { exitEpoch: 9_000 })]
     fixture.due.set('windDown.declare', () => {
       fixture.answers['stakingPool.isWoundDown'] = true
     })
-    fixture.due.set('poolWithdrawals.exitAll', () => undefined)
-    // The operator comes back after an outage. Balance proofs get the grace period first.
-    fixture.epoch = (1_000 + RULES.windDownAfter) as Epoch
-    await fixture.follow(fixture.epoch + 3 * RULES.attemptLength)
+    accept('poolWithdrawals.exitAll')
+
+    fixture.epoch = restartEpoch as Epoch
+    await fixture.follow(restartEpoch + GRACE_EPOCHS)
     assert.deepEqual(fixture.labels(), [])
 
-    fixture.epoch = (fixture.epoch + 1) as Epoch
+    fixture.epoch = (restartEpoch + GRACE_EPOCHS + 1) as Epoch
     await fixture.blocks(3)
     assert.deepEqual(fixture.labels(), ['windDown.declare', 'poolWithdrawals.exitAll'])
-
-    const { args, value } = fixture.sent[1]?.call ?? assert.fail('nothing sent')
-    assert.deepEqual(args, [[1]])
-    assert.equal(value, 7n)
   })
 
-  it('declares the wind-down if a request is older than `unpaidAfter`, but not while ETH is on its way', async () => {
-    const requested = 1_000
-    const due = 1_000 + RULES.unpaidAfter
-    fixture = new UpkeepFixture(createNetworkState([createProducer(1)]), {
-      'stakingPool.lastProofAt': BigInt(due * SECONDS_PER_EPOCH),
-      'withdrawalQueue.waitingSince': BigInt(requested * SECONDS_PER_EPOCH),
-      'accounting.lastPausedAt': 0n,
+  it('declares it if a withdrawal request is older than `unpaidAfter`, but not while ETH is on its way', async () => {
+    const REQUEST_EPOCH = 1_000
+    const overdueEpoch = REQUEST_EPOCH + RULES.unpaidAfter
+    startNetwork([], {
+      'stakingPool.lastProofAt': BigInt(overdueEpoch * SECONDS_PER_EPOCH),
+      'withdrawalQueue.waitingSince': BigInt(REQUEST_EPOCH * SECONDS_PER_EPOCH),
       'windDown.declarableFrom': 0n,
-    }).start(1)
-    fixture.due.set('windDown.declare', () => undefined)
-    fixture.epoch = (due - 150) as Epoch
-    await fixture.follow(due - 1)
+    })
+    accept('windDown.declare')
+    // The operator has been running for longer than its grace period.
+    fixture.epoch = (overdueEpoch - 150) as Epoch
+    await fixture.follow(overdueEpoch - 1)
+
     fixture.answers['poolWithdrawals.pendingEther'] = ETHER
-    await fixture.follow(due + 1)
+    await fixture.follow(overdueEpoch + 1)
     assert.deepEqual(fixture.labels(), [])
 
     fixture.answers['poolWithdrawals.pendingEther'] = 0n
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), ['windDown.declare'])
   })
+})
 
-  /** Starts a wound-down network of 32 active pools. Returns a function that lists the pools of each call so far. */
-  function beginExits(): () => readonly (readonly number[])[] {
-    const ids = listIds<number>(32)
+describe('hasOverdueRequest', () => {
+  for (const { when, secondsLeft, isOverdue } of [
+    { when: 'one second before', secondsLeft: 1, isOverdue: false },
+    { when: 'in the very second in which', secondsLeft: 0, isOverdue: true },
+  ]) {
+    it(`is ${isOverdue} ${when} a request has waited for \`unpaidAfter\``, async () => {
+      fixture = new UpkeepFixture(createNetworkState([]))
+      fixture.epoch = (1_000 + RULES.unpaidAfter) as Epoch
+      const context = fixture.createRescueContext()
+      const deadline = getSlotTimestamp(context) + secondsLeft
+      fixture.answers['withdrawalQueue.waitingSince'] = BigInt(deadline - RULES.unpaidAfter * SECONDS_PER_EPOCH)
+
+      assert.equal(await hasOverdueRequest(context), isOverdue)
+    })
+  }
+})
+
+describe('windDownTask, after the wind-down', () => {
+  function startWoundDown({
+    poolCount,
+    maxExitFee,
+  }: {
+    readonly poolCount: number
+    readonly maxExitFee?: bigint
+  }): void {
+    const ids = listIds<number>(poolCount)
     const pools = ids.map((id) => createPool(id))
-    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), {
-      'stakingPool.isWoundDown': true,
-    }).start(1)
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), { 'stakingPool.isWoundDown': true })
+    fixture.maxExitFee = maxExitFee ?? fixture.maxExitFee
+    fixture.start(1)
     fixture.validators = ids.map((id) => createValidator(id))
-    fixture.due.set('poolWithdrawals.exitAll', () => undefined)
-    return () => fixture.sent.map(({ call }) => call.args[0] as readonly number[])
+    accept('poolWithdrawals.exitAll')
   }
 
-  it('exits each pool once, at three per turn of two blocks', async () => {
-    const listCalls = beginExits()
+  const listPoolsOfEachCall = () => fixture.sent.map(({ call }) => call.args[0] as readonly number[])
+
+  it('leaves out a pool that is already exiting, and pays at most --max-exit-fee for the other', async () => {
+    startWoundDown({ poolCount: 2 })
+    fixture.validators = [createValidator(1), createValidator(2, { exitEpoch: 9_000 })]
+
+    await fixture.blocks(3)
+
+    assert.deepEqual(listPoolsOfEachCall(), [[1]])
+    assert.equal(getFirstCall().value, fixture.maxExitFee)
+  })
+
+  it('sends twice the current request fee plus 1 gwei for each exit, if that is below --max-exit-fee', async () => {
+    startWoundDown({ poolCount: 2, maxExitFee: ETHER / 100n })
+    fixture.requestFee = 5n
+
+    await fixture.blocks(3)
+
+    const feePerExit = 2n * fixture.requestFee + GWEI
+    assert.equal(getFirstCall().value, 2n * feePerExit)
+  })
+
+  it('exits each of 32 pools once, at three per turn of two blocks', async () => {
+    startWoundDown({ poolCount: 32 })
 
     await fixture.blocks(26)
 
-    assert.deepEqual(
-      listCalls().map(({ length }) => length),
-      [...Array(10).fill(3), 2],
-    )
-    assert.deepEqual(new Set(listCalls().flat()), new Set(listIds(32)))
+    const callSizes = listPoolsOfEachCall().map(({ length }) => length)
+    assert.deepEqual(callSizes, [...Array(10).fill(3), 2])
+    assert.deepEqual(new Set(listPoolsOfEachCall().flat()), new Set(listIds(32)))
   })
 
   it('exits only as many pools per call as the gas allows', async () => {
-    const listCalls = beginExits()
+    startWoundDown({ poolCount: 32 })
     fixture.estimateGas = ({ args }) => 4_000_000n * BigInt((args[0] as readonly number[]).length)
 
     await fixture.blocks(1)
 
-    assert.equal(listCalls()[0]?.length, 3)
+    assert.equal(listPoolsOfEachCall()[0]?.length, 3)
   })
 })
 
+// A lane is a group of pools that one task maintains. Too many exit requests at once would raise their fee (EIP-7002).
 describe('Exits of retired pools', () => {
   /** Starts a network in which every pool is retired, and due to exit. */
   function beginRetired(count: number, answers: Answers = {}): void {
     const ids = listIds<number>(count)
     const pools = ids.map((id) => createPool(id, { clusterStage: 'retired' }))
-    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), {
+    startNetwork(pools, {
       'poolWithdrawals.lastBeaconWithdrawal': { amount: 0n, epoch: 0n, dueEpoch: 0n, isExit: false },
       ...answers,
-    }).start(1)
+    })
     fixture.validators = ids.map((id) => createValidator(id))
-    fixture.due.set('poolWithdrawals.exitPool', () => undefined)
+    accept('poolWithdrawals.exitPool')
   }
 
   const listExitedPools = () => fixture.sent.map(({ call }) => getProofCall('exit', call).pool.id)
@@ -259,7 +363,8 @@ describe('Exits of retired pools', () => {
       await fixture.turns(1)
     }
 
-    assert.equal(new Set(listExitedPools().map((id) => id % 48)).size, 48)
+    const lanesWithExit = new Set(listExitedPools().map((poolId) => poolId % 48))
+    assert.equal(lanesWithExit.size, 48)
   })
 
   for (const { pending, exits } of [
@@ -276,65 +381,90 @@ describe('Exits of retired pools', () => {
   }
 })
 
+// A claim takes 120,000 gas at 1 gwei, and an operator claims its pay only if that is worth 20 times as much: 0.0024 ETH.
 describe('createUpkeepPayTask', () => {
-  it('claims the pay once it is worth much more than the gas', async () => {
+  const SMALL_PAY = { shares: ETHER / 1_000n, snapshotIds: [4n] }
+  const LARGE_PAY = { shares: ETHER / 100n, snapshotIds: [4n] }
+
+  function startWithPay(claimable: typeof SMALL_PAY): void {
     const network = createNetworkState([createProducer(1), createProducer(2)])
-    fixture = new UpkeepFixture(network, {
-      'payroll.claimableUpkeep': { shares: ETHER / 1_000n, snapshotIds: [4n] },
-    }).start(1)
-    fixture.due.set('payroll.claimUpkeep', () => undefined)
+    fixture = new UpkeepFixture(network, { 'payroll.claimableUpkeep': claimable }).start(1)
+    accept('payroll.claimUpkeep')
+  }
+
+  it('claims 0.01 ETH, and names the snapshots that have earned it', async () => {
+    startWithPay(LARGE_PAY)
+
+    await fixture.blocks(2)
+
+    assert.deepEqual(fixture.labels(), ['payroll.claimUpkeep'])
+    assert.deepEqual(getFirstCall().args, [LARGE_PAY.snapshotIds])
+  })
+
+  it('does not claim 0.001 ETH', async () => {
+    startWithPay(SMALL_PAY)
+
+    await fixture.blocks(1)
+
+    assert.deepEqual(fixture.labels(), [])
+  })
+
+  it('checks its pay again only after a balance proof interval', async () => {
+    startWithPay(SMALL_PAY)
+    await fixture.blocks(1)
+    fixture.answers['payroll.claimableUpkeep'] = LARGE_PAY
+
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), [])
 
-    fixture.answers['payroll.claimableUpkeep'] = { shares: ETHER / 100n, snapshotIds: [4n] }
-    await fixture.blocks(1)
-    assert.deepEqual(fixture.labels(), [])
-
-    fixture.epoch = (1_001 + RULES.balanceProofInterval) as Epoch
+    fixture.epoch = (fixture.epoch + RULES.balanceProofInterval) as Epoch
     await fixture.blocks(2)
     assert.deepEqual(fixture.labels(), ['payroll.claimUpkeep'])
-    assert.deepEqual(fixture.sent[0]?.call.args, [[4n]])
   })
 })
 
-it('reportChanges reports a slashing even if this turn has already sent a transaction', async () => {
-  const proven: string[] = []
-  const context = partialMock<Parameters<typeof reportChanges>[0]>({
-    epoch: 1_000,
-    hasSent: () => true,
-    pools: [createPool(1, { stage: 'indexed' })],
-    beacon: {
-      getValidators: async () => [createValidator(1, { slashed: true, exitEpoch: 1_009, withdrawableEpoch: 9_000 })],
-    },
-    backoff: { isDelayed: () => false, begin() {} },
-    proofs: {
-      runStep: (work) => work(),
-      prove: async ({ kind }: { readonly kind: string }) => void proven.push(kind),
-    },
-  })
-  await reportChanges(context)
-  assert.deepEqual(proven, ['report'])
-})
+describe('reportChanges', () => {
+  it('reports a slashing even if this turn has already sent a transaction', async () => {
+    const slashed = createValidator(1, { slashed: true, exitEpoch: 1_009, withdrawableEpoch: 9_000 })
+    const provenCalls: string[] = []
+    const context = partialMock<Parameters<typeof reportChanges>[0]>({
+      epoch: 1_000,
+      hasSent: () => true,
+      pools: [createPool(1, { stage: 'indexed' })],
+      beacon: { getValidators: async () => [slashed] },
+      backoff: { isDelayed: () => false, begin() {} },
+      proofs: {
+        runStep: (work) => work(),
+        prove: async ({ kind }: { readonly kind: string }) => void provenCalls.push(kind),
+      },
+    })
 
-it('reportChanges asks the beacon node for a past state only if the head shows a change', async () => {
-  const listStates = async (validator: Parameters<typeof createValidator>[1]): Promise<readonly string[]> => {
+    await reportChanges(context)
+
+    assert.deepEqual(provenCalls, ['report'])
+  })
+
+  const PROVABLE_SLOT = 32_000
+
+  /** Returns the states from which `reportChanges` reads the validator of an active pool. */
+  async function listStatesRead(validator: ValidatorInfo): Promise<readonly string[]> {
     const states: string[] = []
 
     const getValidators = async (_: unknown, state: string) => {
       states.push(state)
-      return [createValidator(1, validator)]
+      return [validator]
     }
 
-    const context = {
-      slot: 32_000,
-      epoch: 1_000,
-      pools: [createPool(1, { stage: 'indexed' })],
-      beacon: { getValidators },
-    }
-    await reportChanges(partialMock({ ...context, backoff: { isDelayed: () => true } }))
+    const context = { slot: PROVABLE_SLOT, epoch: 1_000, pools: [createPool(1, { stage: 'indexed' })] }
+    await reportChanges(partialMock({ ...context, beacon: { getValidators }, backoff: { isDelayed: () => true } }))
     return states
   }
 
-  assert.deepEqual(await listStates({}), ['head'])
-  assert.deepEqual(await listStates({ exitEpoch: 1_009 }), ['head', '32000'])
+  it('reads only the head state if the validator has not changed', async () => {
+    assert.deepEqual(await listStatesRead(createValidator(1)), ['head'])
+  })
+
+  it('also reads the newest provable state if the head shows that the validator is exiting', async () => {
+    assert.deepEqual(await listStatesRead(createValidator(1, { exitEpoch: 1_009 })), ['head', String(PROVABLE_SLOT)])
+  })
 })

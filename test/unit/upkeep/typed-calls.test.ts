@@ -37,8 +37,10 @@ true satisfies HasSameKeys<ChainFacts, Structs['chain']>
 true satisfies HasSameKeys<DeploymentParameters, Structs['parameters']>
 
 describe('encodeCalldata', () => {
-  it('encodes the call whose arguments, swapped, are a type error', () => {
+  // This is the control for the swapped arguments above: in the right order, they compile and encode.
+  it('encodes a claim of withdrawals with its recipient', () => {
     const data = encodeCalldata({ contract: 'withdrawalQueue', method: 'claimWithdrawals', args: [[1n], ACCOUNT] })
+
     assert.ok(data.includes(ACCOUNT.slice(2)))
   })
 })

@@ -6,7 +6,9 @@ import { describe, it } from 'node:test'
 import { toEpoch, toPoolId, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
 import { openState } from '#ethereum/proofs/provable-state.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { ssz } from '#ethereum/ssz.ts'
+import { at } from '#test/support/at.ts'
 import type { ProofCall } from '#upkeep/ports/proofs.ts'
 import { buildProvenCall } from '#upkeep/proofs/calls.ts'
 import type { PoolStatus } from '#upkeep/state/validators.ts'
@@ -17,22 +19,29 @@ const GWEI = 10n ** 9n
 const ETHER = 10n ** 18n
 const ID = toPoolId(7)
 const CREDENTIALS = toRoot(`0x${'00'.repeat(32)}`)
-/** The first bytes of the keys whose deposits of 96 ETH are in the entry queue. */
+/** Every state has three deposits of 96 ETH in its entry queue. Each of their keys repeats one of these bytes. */
 const QUEUE = [0x33, 0x22, 0x11]
 const SHARD_COMMITTEE_PERIOD = 256
+/** The first epoch of activation that makes a validator too young to withdraw. */
+const TOO_RECENT = EPOCH - SHARD_COMMITTEE_PERIOD + 1
 
-type Content = {
+/** `activation` and `exit` are epochs. By default a validator has been active for long, and does not exit. */
+type Validator = {
   readonly ether: number
   readonly activation?: number
   readonly exit?: number
   readonly slashed?: boolean
 }
+type StateOptions = {
+  /** The validator index of each pending partial withdrawal. */
+  readonly withdrawals?: readonly number[]
+  readonly fork?: 'fulu' | 'gloas'
+}
 
-/** A state of epoch 1,000 with these validators. The first byte of a key is its validator's index, from 1. */
-function anchored(
-  validators: readonly Content[],
-  withdrawals: readonly number[] = [],
-  fork: 'fulu' | 'gloas' = 'fulu',
+/** Returns a state of epoch 1,000, in which epoch 998 is finalized. Each byte of a validator's key is its index plus 1. */
+function createState(
+  validators: readonly Validator[],
+  { withdrawals = [], fork = 'fulu' }: StateOptions = {},
 ): AnchoredState {
   const type = ssz[fork].BeaconState as typeof ssz.fulu.BeaconState
   const view = type.defaultViewDU()
@@ -86,153 +95,202 @@ function anchored(
 }
 
 const toIndices = (...indices: readonly number[]) => indices.map(toValidatorIndex)
-const getIndices = (records: unknown) => (records as readonly { readonly index: number }[]).map(({ index }) => index)
-/** The arguments of a call. Undefined while the state does not show what the contract wants to see. */
-const getArgs = (from: AnchoredState, call: ProofCall) => buildProvenCall(from, call)?.args
+const ACTIVE: Validator = { ether: 96 }
 
-describe('buildProvenCall: proveBalances', () => {
-  const createQueued = (id: number, byte: string) => ({
+describe('buildProvenCall for a balance proof', () => {
+  type Request = Extract<ProofCall, { kind: 'proveBalances' }>
+  const withTwoValidators = createState([ACTIVE, ACTIVE])
+
+  /** Returns a pool that the contract believes to be in the entry queue. Its key repeats `keyByte`. */
+  const queuedPool = (id: number, keyByte: number) => ({
     id: toPoolId(id),
-    publicKey: toPublicKey(`0x${byte.repeat(48)}`),
+    publicKey: toPublicKey(bytesToHex(new Uint8Array(48).fill(keyByte))),
     amount: 96n * GWEI,
   })
 
-  const buildProof = (from: AnchoredState, changes: Partial<Extract<ProofCall, { kind: 'proveBalances' }>>) => {
-    const about = {
+  const buildCall = (anchored: AnchoredState, changes: Partial<Request>) =>
+    buildProvenCall(anchored, {
+      kind: 'proveBalances',
       snapshotId: 20,
-      timestamp: from.timestamp,
+      timestamp: anchored.timestamp,
       first: 1,
       size: 9,
       validators: [],
       queued: [],
       credentials: CREDENTIALS,
-    }
-    return buildProvenCall(from, { kind: 'proveBalances', ...about, ...changes })
-  }
+      ...changes,
+    })
 
-  const getProof = (...given: Parameters<typeof buildProof>) =>
-    buildProof(...given)?.args[3] as Readonly<Record<'balances' | 'queued' | 'deposits' | 'payload', unknown>>
-  const from = anchored([{ ether: 96 }, { ether: 96 }])
+  /** Returns the last argument of `proveBalances`. */
+  const buildProof = (anchored: AnchoredState, changes: Partial<Request>) =>
+    buildCall(anchored, changes)?.args[3] as Readonly<Record<'balances' | 'queued' | 'deposits' | 'payload', unknown>>
 
-  it('leaves out validators that came after the snapshot', () => {
-    assert.deepEqual(
-      getProof(from, { validators: toIndices(1, 2, 0) }).balances,
-      from.state.proveBalances(toIndices(0, 1)),
-    )
+  it('leaves out validator 2, which the snapshot’s state does not have yet', () => {
+    const { balances } = buildProof(withTwoValidators, { validators: toIndices(1, 2, 0) })
+
+    assert.deepEqual(balances, withTwoValidators.state.proveBalances(toIndices(0, 1)))
   })
 
-  it('lists queued pools in the order of the deposit queue', () => {
-    const { queued, deposits } = getProof(from, { queued: [createQueued(4, '11'), createQueued(5, '33')] })
-    assert.deepEqual(queued, [5, 4])
-    assert.deepEqual(deposits, from.state.provePendingDeposits([0, 2]))
+  it('lists queued pools, and proves their deposits, in the order of the entry queue', () => {
+    const lastInQueue = queuedPool(4, at(QUEUE, 2))
+    const firstInQueue = queuedPool(5, at(QUEUE, 0))
+
+    const { queued, deposits } = buildProof(withTwoValidators, { queued: [lastInQueue, firstInQueue] })
+
+    assert.deepEqual(queued, [firstInQueue.id, lastInQueue.id])
+    assert.deepEqual(deposits, withTwoValidators.state.provePendingDeposits([0, 2]))
   })
 
-  it('returns a report first if a pool has left the queue', () => {
-    const call = buildProof(from, { queued: [createQueued(4, '11'), createQueued(5, '02')] })
+  it('returns a report instead if a queued pool has become a validator', () => {
+    const validator = toValidatorIndex(1)
+    const stillQueued = queuedPool(4, at(QUEUE, 2))
+    const activated = queuedPool(5, validator + 1)
+
+    const call = buildCall(withTwoValidators, { queued: [stillQueued, activated] })
+
     assert.ok(call?.method === 'report')
-
-    const [id, proof] = call.args
-    assert.equal(id, 5)
-    assert.deepEqual(proof.record, from.state.proveValidator(toValidatorIndex(1)))
+    const [poolId, proof] = call.args
+    assert.equal(poolId, activated.id)
+    assert.deepEqual(proof.record, withTwoValidators.state.proveValidator(validator))
   })
 
   it('throws if the state has neither a pool’s deposit nor its validator', () => {
-    assert.throws(() => buildProof(from, { queued: [createQueued(4, '44')] }), {
+    const withUnknownKey = queuedPool(4, 0x44)
+
+    assert.throws(() => buildCall(withTwoValidators, { queued: [withUnknownKey] }), {
       code: 'FAILED',
       message: /neither the deposit .* of pool 4$/,
     })
   })
 
-  it('proves the latest block hash in the first call, from Gloas on', () => {
-    const gloas = anchored([{ ether: 96 }], [], 'gloas')
-    assert.deepEqual(getProof(gloas, { first: 1 }).payload, [gloas.state.proveLatestBlockHash()])
-    assert.deepEqual(getProof(gloas, { first: 2 }).payload, [])
-    assert.deepEqual(getProof(from, { first: 1 }).payload, [])
+  const inGloas = createState([ACTIVE], { fork: 'gloas' })
+
+  it('proves the latest block hash in the call that begins with pool 1, from Gloas on', () => {
+    assert.deepEqual(buildProof(inGloas, { first: 1 }).payload, [inGloas.state.proveLatestBlockHash()])
+  })
+
+  it('proves no block hash in a later call', () => {
+    assert.deepEqual(buildProof(inGloas, { first: 2 }).payload, [])
+  })
+
+  it('proves no block hash before Gloas', () => {
+    assert.deepEqual(buildProof(withTwoValidators, { first: 1 }).payload, [])
   })
 })
 
-describe('buildProvenCall: report', () => {
-  const from = anchored([
-    { ether: 32 },
-    { ether: 32, exit: EPOCH + 1 },
-    { ether: 1, exit: EPOCH },
-    { ether: 0.999, exit: EPOCH },
-    { ether: 32, exit: EPOCH + 1, slashed: true },
-  ])
-  /** Returns the validators for which the state shows at least so much. */
-  const listProvable = (stage: PoolStatus['stage'], isSlashed = false) =>
-    toIndices(0, 1, 2, 3, 4, 5).filter((validator) =>
-      buildProvenCall(from, { kind: 'report', pool: { id: ID, validator }, minStatus: { stage, isSlashed } }),
-    )
+describe('buildProvenCall for a report of a pool’s status', () => {
+  const validators: Readonly<Record<string, Validator>> = {
+    active: { ether: 32 },
+    exiting: { ether: 32, exit: EPOCH + 1 },
+    exited: { ether: 1, exit: EPOCH },
+    withdrawn: { ether: 0.999, exit: EPOCH },
+    slashed: { ether: 32, exit: EPOCH + 1, slashed: true },
+  }
+  const anchored = createState(Object.values(validators))
+  const namesByIndex = [...Object.keys(validators), 'not in the state']
 
-  it('returns a call only if the state shows at least the expected status', () => {
-    assert.deepEqual(listProvable('indexed'), [0, 1, 2, 3, 4])
-    assert.deepEqual(listProvable('exiting'), [1, 2, 3, 4])
-    assert.deepEqual(listProvable('stopped'), [2, 3, 4])
-    assert.deepEqual(listProvable('stopped', true), [4])
-    assert.deepEqual(listProvable('closed'), [3])
-  })
+  for (const { stage, isSlashed = false, provable } of [
+    { stage: 'indexed', provable: ['active', 'exiting', 'exited', 'withdrawn', 'slashed'] },
+    { stage: 'exiting', provable: ['exiting', 'exited', 'withdrawn', 'slashed'] },
+    { stage: 'stopped', provable: ['exited', 'withdrawn', 'slashed'] },
+    { stage: 'stopped', isSlashed: true, provable: ['slashed'] },
+    { stage: 'closed', provable: ['withdrawn'] },
+  ] satisfies (Partial<PoolStatus> & { provable: string[] })[]) {
+    it(`proves "at least ${stage}${isSlashed ? ', and slashed' : ''}" only for these validators: ${provable.join(', ')}`, () => {
+      const minStatus = { stage, isSlashed }
+
+      const withCall = namesByIndex.filter((_, index) =>
+        buildProvenCall(anchored, { kind: 'report', pool: { id: ID, validator: toValidatorIndex(index) }, minStatus }),
+      )
+
+      assert.deepEqual(withCall, provable)
+    })
+  }
 })
 
-describe('buildProvenCall: withdrawals', () => {
-  const listProvenValidators = (from: AnchoredState, ether: bigint) => {
-    const demand = {
-      shortfall: ether * ETHER,
+describe('buildProvenCall for a withdrawal from pools of 96 ETH, whose candidates are the validators 3, 0, 1 and 2', () => {
+  const tooYoung = { ether: 96, activation: TOO_RECENT }
+  const exiting = { ether: 96, exit: EPOCH + 9 }
+
+  const buildCall = (anchored: AnchoredState, shortfallEther: bigint) =>
+    buildProvenCall(anchored, {
+      kind: 'withdraw',
+      shortfall: shortfallEther * ETHER,
       candidates: toIndices(3, 0, 1, 2),
       shardCommitteePeriod: SHARD_COMMITTEE_PERIOD,
-    }
-    const args = getArgs(from, { kind: 'withdraw', ...demand })
-    return args && getIndices(args[2])
-  }
-
-  const buildConfirmation = (from: AnchoredState, validator: number, request: { readonly requestEpoch: number }) =>
-    buildProvenCall(from, {
-      kind: 'confirmWithdrawal',
-      pool: { id: ID, validator: toValidatorIndex(validator) },
-      requestEpoch: toEpoch(request.requestEpoch),
     })
 
-  it('proves candidates in order until the shortfall is covered', () => {
-    // The first candidate exits, and the last one is too young.
-    const from = anchored([
-      { ether: 96 },
-      { ether: 96 },
-      { ether: 96, activation: EPOCH - 255 },
-      { ether: 96, exit: EPOCH + 9 },
-    ])
-    assert.deepEqual(listProvenValidators(from, 96n), [3, 0])
-    assert.deepEqual(listProvenValidators(from, 97n), [3, 0, 1])
-    assert.deepEqual(listProvenValidators(from, 500n), [3, 0, 1])
-  })
+  // Validator 3 gives nothing, but the contract skips a candidate only if it sees its record.
+  const anchored = createState([ACTIVE, ACTIVE, tooYoung, exiting])
 
-  it('returns undefined while no pool can be withdrawn from', () => {
-    const recent = { ether: 96, activation: EPOCH - 255 }
-    assert.equal(
-      listProvenValidators(anchored([recent, recent, recent, { ether: 96, activation: NEVER }]), 1n),
-      undefined,
-    )
-  })
+  for (const { title, shortfallEther, proven } of [
+    { title: 'proves candidates only up to the first that covers the shortfall', shortfallEther: 96n, proven: [3, 0] },
+    { title: 'proves one more candidate for a shortfall above one pool', shortfallEther: 97n, proven: [3, 0, 1] },
+    {
+      title: 'leaves out a last candidate that is too young, even if more is needed',
+      shortfallEther: 500n,
+      proven: [3, 0, 1],
+    },
+  ]) {
+    it(title, () => {
+      const records = buildCall(anchored, shortfallEther)?.args[2] as readonly { readonly index: number }[]
 
-  it('confirms the validator’s newest pending withdrawal, from a state of a later epoch', () => {
-    const from = anchored([{ ether: 96 }, { ether: 96 }], [1, 0, 1, 0])
-    assert.equal(buildConfirmation(from, 1, { requestEpoch: EPOCH }), undefined)
+      const provenIndices = records.map(({ index }) => index)
+      assert.deepEqual(provenIndices, proven)
+    })
+  }
 
-    const confirmation = buildConfirmation(from, 1, { requestEpoch: EPOCH - 1 })
-    assert.equal(confirmation?.method, 'confirmWithdrawal')
-    assert.deepEqual(confirmation?.args[3], from.state.provePendingWithdrawal(2))
-    assert.equal(buildConfirmation(anchored([{ ether: 96 }, { ether: 96 }], [0]), 1, { requestEpoch: 1 }), undefined)
+  it('returns undefined while every candidate is too young or not active', () => {
+    const withoutMaturePool = createState([tooYoung, tooYoung, tooYoung, { ether: 96, activation: NEVER }])
+
+    assert.equal(buildCall(withoutMaturePool, 1n), undefined)
   })
 })
 
-describe('buildProvenCall: draw', () => {
-  it('returns undefined until an epoch after the seed’s is finalized', () => {
-    const from = anchored([])
-    assert.equal(getArgs(from, { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(EPOCH - 2) }), undefined)
+describe('buildProvenCall for the confirmation of validator 1’s withdrawal', () => {
+  const buildCall = (anchored: AnchoredState, { requestEpoch }: { readonly requestEpoch: number }) =>
+    buildProvenCall(anchored, {
+      kind: 'confirmWithdrawal',
+      pool: { id: ID, validator: toValidatorIndex(1) },
+      requestEpoch: toEpoch(requestEpoch),
+    })
+  const withdrawals = [1, 0, 1, 0]
+  const anchored = createState([ACTIVE, ACTIVE], { withdrawals })
 
-    const [proof] = getArgs(from, { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(EPOCH - 3) }) as unknown as [
-      Readonly<Record<string, unknown>>,
-    ]
-    assert.deepEqual(proof.randao, from.state.proveRandaoMix(toEpoch(EPOCH - 3)))
-    assert.deepEqual(proof.finality, from.state.proveFinalizedEpoch())
+  it('proves the newest of that validator’s pending withdrawals', () => {
+    const call = buildCall(anchored, { requestEpoch: EPOCH - 1 })
+
+    assert.equal(call?.method, 'confirmWithdrawal')
+    assert.deepEqual(call?.args[3], anchored.state.provePendingWithdrawal(withdrawals.lastIndexOf(1)))
+  })
+
+  it('returns undefined while the state is still of the request’s epoch', () => {
+    assert.equal(buildCall(anchored, { requestEpoch: EPOCH }), undefined)
+  })
+
+  it('returns undefined if only another validator has a pending withdrawal', () => {
+    const withOthersWithdrawal = createState([ACTIVE, ACTIVE], { withdrawals: [0] })
+
+    assert.equal(buildCall(withOthersWithdrawal, { requestEpoch: 1 }), undefined)
+  })
+})
+
+describe('buildProvenCall for a draw', () => {
+  const FINALIZED_EPOCH = EPOCH - 2
+  const anchored = createState([])
+  const buildCall = (seedEpoch: number) =>
+    buildProvenCall(anchored, { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(seedEpoch) })
+
+  it('returns undefined until an epoch after the seed’s is finalized', () => {
+    assert.equal(buildCall(FINALIZED_EPOCH), undefined)
+  })
+
+  it('proves the seed’s RANDAO mix and the finalized epoch once a later epoch is finalized', () => {
+    const seedEpoch = toEpoch(FINALIZED_EPOCH - 1)
+
+    const proof = buildCall(seedEpoch)?.args[0] as Readonly<Record<'randao' | 'finality', unknown>>
+
+    assert.deepEqual(proof.randao, anchored.state.proveRandaoMix(seedEpoch))
+    assert.deepEqual(proof.finality, anchored.state.proveFinalizedEpoch())
   })
 })

@@ -12,6 +12,8 @@ import { partialMock } from '#test/support/mock.ts'
 import { loadState } from '#upkeep/proofs/load-state.ts'
 
 const MINUTE = 60_000
+const EPOCH_MS = 32 * 12_000
+const NO_TIME_LIMIT = Number.POSITIVE_INFINITY
 const STEP_MS = 5_000
 const STATE_BYTES = 280_000_000
 const stateRoot = toRoot(`0x${'11'.repeat(32)}`)
@@ -26,9 +28,9 @@ const spec = partialMock<ChainSpec>({
 const zeros = new Uint8Array(STATE_BYTES / 10)
 
 /** How a node sends a state: steadily in so many minutes, unless it has a fault. All faults but the first come halfway. */
-type Line = { readonly minutes: number; readonly fault?: 'never answers' | 'stalls' | 'breaks off' | 'ends early' }
+type Download = { readonly minutes: number; readonly fault?: 'never answers' | 'stalls' | 'breaks off' | 'ends early' }
 
-function createBody({ minutes, fault }: Line, onEnd: () => void, signal: AbortSignal): ReadableStream<Uint8Array> {
+function createBody({ minutes, fault }: Download, onEnd: () => void, signal: AbortSignal): ReadableStream<Uint8Array> {
   const bytesPerStep = Math.ceil((STATE_BYTES * STEP_MS) / (minutes * MINUTE))
   let left = fault === undefined ? STATE_BYTES : STATE_BYTES / 2
   return new ReadableStream({
@@ -55,8 +57,12 @@ function createBody({ minutes, fault }: Line, onEnd: () => void, signal: AbortSi
   })
 }
 
-/** Loads a state of mainnet's size through the real client, from nodes with these lines, on a fake clock. */
-async function load(t: TestContext, lines: Readonly<Record<string, Line>>, timeLimitMs = getOperatorTimeLimitMs(spec)) {
+/** Loads a state of mainnet's size through the real client, on a fake clock. The nodes are asked in order. */
+async function load(
+  t: TestContext,
+  nodes: Readonly<Record<string, Download>>,
+  timeLimitMs = getOperatorTimeLimitMs(spec),
+) {
   t.mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] })
   t.mock.method(performance, 'now', () => Date.now())
 
@@ -65,7 +71,7 @@ async function load(t: TestContext, lines: Readonly<Record<string, Line>>, timeL
     const { hostname, pathname } = new URL(url)
     if (!pathname.includes('/debug/')) return new Response('', { status: 504 })
 
-    const line = lines[hostname] ?? assert.fail(url)
+    const download = nodes[hostname] ?? assert.fail(url)
 
     const onEnd = (): void => {
       if (events.at(-1) !== `${hostname} ends`) events.push(`${hostname} ends`)
@@ -73,19 +79,19 @@ async function load(t: TestContext, lines: Readonly<Record<string, Line>>, timeL
 
     events.push(`${hostname} begins`)
 
-    if (line.fault === 'never answers') return raceAbort(new Promise(() => {}), signal).finally(onEnd)
+    if (download.fault === 'never answers') return raceAbort(new Promise(() => {}), signal).finally(onEnd)
 
     const headers = {
       'content-type': 'application/octet-stream',
       'content-length': String(STATE_BYTES),
       'eth-consensus-version': 'gloas',
     }
-    return new Response(createBody(line, onEnd, signal), { headers })
+    return new Response(createBody(download, onEnd, signal), { headers })
   })
 
   const progress: string[] = []
   const slowUrls: string[] = []
-  const urls = Object.keys(lines).map((name) => `http://${name}`)
+  const urls = Object.keys(nodes).map((name) => `http://${name}`)
   const loading = loadState(
     { stateRoot, slot: 7 },
     {
@@ -108,15 +114,15 @@ async function load(t: TestContext, lines: Readonly<Record<string, Line>>, timeL
   return { loading, events, progress, slowUrls }
 }
 
-describe('loadState, on a fake clock', () => {
-  it('downloads a state once if it takes seven minutes from either of two nodes', async (t) => {
+describe('loadState, for a state of 280 MB', () => {
+  it('stays with the first of two nodes, even if its download takes seven minutes', async (t) => {
     const { loading, events } = await load(t, { a: { minutes: 7 }, b: { minutes: 7 } })
 
     assert.deepEqual(await loading, { root: stateRoot })
     assert.deepEqual(events, ['a begins', 'a ends'])
   })
 
-  const badLines: Readonly<Record<string, Line>> = {
+  const badDownloads: Readonly<Record<string, Download>> = {
     'never answers': { minutes: 7, fault: 'never answers' },
     stalls: { minutes: 7, fault: 'stalls' },
     'breaks off': { minutes: 7, fault: 'breaks off' },
@@ -124,9 +130,9 @@ describe('loadState, on a fake clock', () => {
     trickles: { minutes: 10_000 },
   }
 
-  for (const [behaviour, line] of Object.entries(badLines)) {
-    it(`leaves a node that ${behaviour} before it asks the next`, async (t) => {
-      const { loading, events, slowUrls } = await load(t, { a: line, b: { minutes: 7 } })
+  for (const [behavior, download] of Object.entries(badDownloads)) {
+    it(`hangs up on a node that ${behavior}, reports it as slow, and only then asks the next`, async (t) => {
+      const { loading, events, slowUrls } = await load(t, { a: download, b: { minutes: 7 } })
 
       assert.deepEqual(await loading, { root: stateRoot })
       assert.deepEqual(events, ['a begins', 'a ends', 'b begins', 'b ends'])
@@ -134,32 +140,32 @@ describe('loadState, on a fake clock', () => {
     })
   }
 
-  it('ends an operator’s download from all nodes within three epochs', async (t) => {
+  it('gives up within three epochs in an operator, if one node stalls and two others are slow', async (t) => {
     const { loading } = await load(t, { a: { minutes: 7, fault: 'stalls' }, b: { minutes: 16 }, c: { minutes: 16 } })
 
     await assert.rejects(loading, { code: 'TIMEOUT' })
-    assert.ok(Date.now() < 3 * 32 * 12_000)
+    assert.ok(Date.now() < 3 * EPOCH_MS, 'the fake clock starts at zero')
   })
 
-  it('does not blame a node to which an earlier one has left too little time', async (t) => {
+  it('does not report the second node as slow if the first has used up most of the time limit', async (t) => {
     const { slowUrls } = await load(t, { a: { minutes: 14, fault: 'ends early' }, b: { minutes: 14 } })
 
     assert.deepEqual(slowUrls, ['http://a'])
   })
 
-  it('lets a person wait for as long as 1 Mbit/s takes', async (t) => {
-    const { loading } = await load(t, { a: { minutes: 38 } }, Number.POSITIVE_INFINITY)
+  it('completes a download of 38 minutes, which is 1 Mbit/s, if it has no time limit', async (t) => {
+    const { loading } = await load(t, { a: { minutes: 38 } }, NO_TIME_LIMIT)
 
     assert.deepEqual(await loading, { root: stateRoot })
   })
 
-  it('names the speed that a line lacks', async (t) => {
-    const { loading } = await load(t, { a: { minutes: 80 } }, Number.POSITIVE_INFINITY)
+  it('gives up on a download at half of 1 Mbit/s even without a time limit, and names the minimum speed', async (t) => {
+    const { loading } = await load(t, { a: { minutes: 80 } }, NO_TIME_LIMIT)
 
     await assert.rejects(loading, { code: 'TIMEOUT', message: /slower than 1 Mbit/ })
   })
 
-  it('reports its progress', async (t) => {
+  it('reports how many megabytes have arrived after 30 seconds', async (t) => {
     const { progress } = await load(t, { a: { minutes: 1 } })
 
     assert.match(progress[1] ?? '', /^downloading a beacon state: 1\d\d\.\d of 280\.0 MB after 30 s$/)

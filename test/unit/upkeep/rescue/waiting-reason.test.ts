@@ -8,7 +8,7 @@ import { createPool, createValidator, ETHER, RULES } from '../support.ts'
 
 const EPOCH = 1_000
 
-/** `dueEpoch` is the epoch in which the ETH comes that the pool was asked for. */
+/** With `dueEpoch`, the pool was asked for 40 ETH, which are due in that epoch. It is 0 until someone confirms that. */
 type Scenario = { readonly dueEpoch?: number; readonly validator?: Partial<ValidatorInfo> }
 
 /** A network on mainnet with one pool, in epoch 1,000. Its genesis was in 1970. */
@@ -42,44 +42,55 @@ function createContext({ dueEpoch, validator }: Scenario): PoolTaskContext {
 }
 
 // test/contracts/rescue.test.ts has the other reasons.
-describe('describeWait, for a request that lacks 40 ETH, names', () => {
-  const cases: readonly (readonly [name: string, Scenario, RegExp])[] = [
-    [
-      'ETH that is promised',
-      { dueEpoch: EPOCH + 256 },
-      /^waiting for 40 ETH from the beacon chain: in about 1 day, on 1970-01-06 13:58 UTC$/,
-    ],
-    [
-      'the confirmation of a pool’s withdrawal',
-      { dueEpoch: 0 },
-      /^waiting for the next epoch: it shows whether the beacon chain gives 40 ETH$/,
-    ],
-    ['the withdrawal sweep', { dueEpoch: EPOCH }, /any block now; .* can take days$/],
-    [
-      'a young pool',
-      { validator: { activationEpoch: EPOCH - 246 } },
-      /^waiting until a pool is old enough to return ETH: in about 1 hour/,
-    ],
-    ['a validator that is not active', { validator: { activationEpoch: Number.POSITIVE_INFINITY } }, /entry queue/],
-    ['the next epoch, if a pool is old enough', {}, /^waiting for the next epoch: then a pool can be asked/],
-    [
-      'a validator that exits without a request',
-      { validator: { exitEpoch: 990, withdrawableEpoch: 1_246 } },
-      /exiting validator: in about 1 day/,
-    ],
-    [
-      'new deposits or the wind-down, if all pools are empty',
-      { validator: { exitEpoch: 9, withdrawableEpoch: 265, balance: 0n as never } },
-      /^no pool has ETH left.* by 1970-07-21 00:00 UTC, anyone can wind the network down/,
-    ],
-  ]
+describe('describeWait, for a withdrawal request that lacks 40 ETH', () => {
+  const describeIn = async (scenario: Scenario): Promise<string> =>
+    (await describeWait(createContext(scenario), { free: -40n * ETHER, payableFrom: 0 })) ?? ''
 
-  for (const [name, scenario, expected] of cases) {
-    it(name, async () =>
-      assert.match(
-        (await describeWait(createContext(scenario), { free: -40n * ETHER, payableFrom: 0 })) ?? '',
-        expected,
-      ),
-    )
-  }
+  it('gives the date on which a pool’s confirmed withdrawal is due', async () => {
+    const reason = await describeIn({ dueEpoch: EPOCH + 256 })
+
+    assert.equal(reason, 'waiting for 40 ETH from the beacon chain: in about 1 day, on 1970-01-06 13:58 UTC')
+  })
+
+  it('points to the next epoch if a pool’s withdrawal is not confirmed yet', async () => {
+    const reason = await describeIn({ dueEpoch: 0 })
+
+    assert.equal(reason, 'waiting for the next epoch: it shows whether the beacon chain gives 40 ETH')
+  })
+
+  it('warns that the withdrawal sweep can take days if the ETH is already due', async () => {
+    const reason = await describeIn({ dueEpoch: EPOCH })
+
+    assert.match(reason, /any block now; .* can take days$/)
+  })
+
+  it('says how long it takes until the only pool has been active for the required 256 epochs', async () => {
+    const reason = await describeIn({ validator: { activationEpoch: EPOCH - 246 } })
+
+    assert.match(reason, /^waiting until a pool is old enough to return ETH: in about 1 hour/)
+  })
+
+  it('names the entry queue if the only pool’s validator is not active yet', async () => {
+    const reason = await describeIn({ validator: { activationEpoch: Number.POSITIVE_INFINITY } })
+
+    assert.match(reason, /entry queue/)
+  })
+
+  it('points to the next epoch if a pool is old enough, but has not been asked for ETH yet', async () => {
+    const reason = await describeIn({})
+
+    assert.match(reason, /^waiting for the next epoch: then a pool can be asked/)
+  })
+
+  it('says when the ETH of a validator arrives that is exiting anyway', async () => {
+    const reason = await describeIn({ validator: { exitEpoch: 990, withdrawableEpoch: 1_246 } })
+
+    assert.match(reason, /exiting validator: in about 1 day/)
+  })
+
+  it('gives the date from which anyone can wind the network down if all pools are empty', async () => {
+    const reason = await describeIn({ validator: { exitEpoch: 9, withdrawableEpoch: 265, balance: 0n as never } })
+
+    assert.match(reason, /^no pool has ETH left.* by 1970-07-21 00:00 UTC, anyone can wind the network down/)
+  })
 })

@@ -7,30 +7,53 @@ const network = { minRequest: 10n ** 9n, minDeposit: ETH / 100n }
 const createRequest = (amount: bigint) =>
   ({ id: 1n, stage: 'awaitingProof', amount, claimable: 0n, requestedAt: 0 }) as const
 
-describe('needsNewRequest', () => {
-  const needsRequest = (amount: bigint | 'all', held: bigint, open: number) =>
-    needsNewRequest(network, { amount, held, open: Array.from({ length: open }, () => createRequest(ETH)) })
+const oneOpenRequest = [createRequest(ETH)]
 
-  it('is true for "all" while the account holds bETH, even with open requests', () => {
-    assert.equal(needsRequest('all', 3n * ETH, 0), true)
-    assert.equal(needsRequest('all', 3n * ETH, 2), true)
+describe('needsNewRequest for a rescue of "all"', () => {
+  it('is true if the account holds bETH and has no open request', () => {
+    assert.equal(needsNewRequest(network, { amount: 'all', held: 3n * ETH, open: [] }), true)
   })
 
-  it('is false for "all" if less than the minimum is left', () => {
-    assert.equal(needsRequest('all', 0n, 1), false)
-    assert.equal(needsRequest('all', network.minRequest - 1n, 1), false)
+  it('is true if the account still holds bETH besides its open requests', () => {
+    const open = [createRequest(ETH), createRequest(ETH)]
+
+    assert.equal(needsNewRequest(network, { amount: 'all', held: 3n * ETH, open }), true)
   })
 
-  it('ignores dust that a stranger has given to the account, but not the request of a small amount', () => {
-    const needs = (amount: bigint, given: bigint) =>
-      needsNewRequest(network, { amount, held: 32n * ETH, open: [createRequest(given)] })
-    assert.equal(needs(32n * ETH, network.minRequest), true)
-    assert.equal(needs(ETH / 1_000n, network.minRequest), true)
-    assert.equal(needs(ETH / 1_000n, (ETH * 9_995n) / 10_000_000n), false)
+  for (const [rest, held] of Object.entries({
+    nothing: 0n,
+    'less than the smallest request': network.minRequest - 1n,
+  })) {
+    it(`is false if the account has an open request and holds ${rest}`, () => {
+      assert.equal(needsNewRequest(network, { amount: 'all', held, open: oneOpenRequest }), false)
+    })
+  }
+})
+
+// A restarted rescue must not request its amount twice. But anyone can give the account a tiny request.
+describe('needsNewRequest for a rescue of a fixed amount', () => {
+  const held = 32n * ETH
+  const SMALL_AMOUNT = ETH / 1_000n
+
+  it('is true if no request is open', () => {
+    assert.equal(needsNewRequest(network, { amount: ETH, held, open: [] }), true)
   })
 
-  it('is true for an amount only if no request is open', () => {
-    assert.equal(needsRequest(ETH, 3n * ETH, 0), true)
-    assert.equal(needsRequest(ETH, 3n * ETH, 1), false)
+  it('is false if a request is open', () => {
+    assert.equal(needsNewRequest(network, { amount: ETH, held, open: oneOpenRequest }), false)
+  })
+
+  for (const [size, amount] of Object.entries({ large: 32n * ETH, small: SMALL_AMOUNT })) {
+    it(`is true for a ${size} amount if the only open request is a stranger’s gift of 1 gwei`, () => {
+      const gift = createRequest(network.minRequest)
+
+      assert.equal(needsNewRequest(network, { amount, held, open: [gift] }), true)
+    })
+  }
+
+  it('is false for a small amount if a request for that amount, less the exit fee of 0.05%, is open', () => {
+    const ownRequest = createRequest((SMALL_AMOUNT * 9_995n) / 10_000n)
+
+    assert.equal(needsNewRequest(network, { amount: SMALL_AMOUNT, held, open: [ownRequest] }), false)
   })
 })
