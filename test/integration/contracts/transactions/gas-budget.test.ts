@@ -121,6 +121,33 @@ describe('TransactionSender with a GasBudget', () => {
     await assert.rejects(start().sender.send(transfer(1n, 256)), { code: 'HELD_BACK' })
   })
 
+  it('reports the balance and the spending that remain after a transaction', async (t) => {
+    const { start, mineAt, own } = await begin(t)
+    const { sender } = start()
+    await mineAt(20n)
+    const before = await own()
+    await sender.send(transfer(0n))
+
+    const { balance, spent } = await sender.readFunds()
+
+    assert.equal(balance, await own())
+    assert.equal(spent, before - balance)
+  })
+
+  it('does not report the ETH that a pending transaction may cost as available', async (t) => {
+    const { start, mineAt, own, rpc, whileMining } = await begin(t)
+    const { sender, budget } = start()
+    await mineAt(20n)
+    await rpc.request('evm_setAutomine', [false])
+    const sending = sender.send(transfer(1n))
+    await until('the transaction to be signed', () => budget.getUsage().spent > 0n)
+
+    const { balance, spent: maxCost } = await sender.readFunds()
+
+    assert.equal(balance, (await own()) - maxCost - 1n)
+    await whileMining(20n, sending)
+  })
+
   it('keeps within the daily budget, across concurrent calls and a restart', async (t) => {
     const dailyGasBudget = 100_000n * 20n * GWEI
     const { start, mineAt, own, time } = await begin(t, { dailyGasBudget })
