@@ -48,7 +48,7 @@ describe('A balance proof, while beacon nodes prune each state that is final,', 
   it('leaves each operator 0.01 ETH for check-ins when the tip is above 1 gwei', async () => {
     const prices = { gasPrice: GWEI / 10n, tip: 2n * GWEI }
 
-    const { lowestWallet } = await simulateLargeProof({ pools: 1_250, seed: 1, wallet: 3n * 10n ** 16n, ...prices })
+    const { lowestWallet } = await simulateLargeProof({ pools: 1_250, seed: 1, wallet: 25n * 10n ** 15n, ...prices })
 
     assert.ok(lowestWallet >= 10n ** 16n, `an operator has only ${lowestWallet} wei left`)
   })
@@ -77,7 +77,7 @@ describe('A balance proof, while beacon nodes prune each state that is final,', 
   })
 
   it('costs nothing while gas is too expensive to complete it', async () => {
-    const { cost } = await simulateLargeProof({ pools: 1_250, seed: 1, gasPrice: 29n * GWEI, maxBlocks: 200 })
+    const { cost } = await simulateLargeProof({ pools: 1_250, seed: 1, gasPrice: 25n * GWEI, maxBlocks: 200 })
 
     assert.equal(cost, 0n)
   })
