@@ -4,6 +4,7 @@ import type { Clock } from '#common/clock.ts'
 import { readPackedPools } from '#contracts/packed-pools.ts'
 import type { Contracts, GasFunds } from '#contracts/ports.ts'
 import { getEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import { ChainError } from '#rpc/errors.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import { findGasNeeds, type GasNeeds } from '#upkeep/tasks/gas-needs.ts'
 import { isLivePool } from '#upkeep/tasks/pools.ts'
@@ -56,9 +57,17 @@ export function createConditionReader(sources: Sources): () => Promise<NetworkCo
       isSlashingPaused: await contracts.read({ contract: 'stakingPool', method: 'isSlashingPaused', args: [] }),
       hasLaunched: (await contracts.read({ contract: 'pools', method: 'firstDepositAt', args: [] })) > 0n,
       slashedPools,
-      lateProof: late && { ...late, gasNeeds: await readGasNeeds(late, slashedPools.length > 0) },
+      lateProof: late && {
+        ...late,
+        gasNeeds: await readGasNeeds(late, slashedPools.length > 0).catch(ignoreNodeFailure),
+      },
     }
   }
+}
+
+/** The advice on gas needs more of the node than the news does, and must not withhold the news if that fails. */
+function ignoreNodeFailure(error: unknown): undefined {
+  if (!(error instanceof ChainError)) throw error
 }
 
 async function readLateProof({ contracts, clock }: Sources): Promise<LateProof | undefined> {

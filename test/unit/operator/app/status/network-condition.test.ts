@@ -6,6 +6,7 @@ import type { Milliseconds } from '#common/ids.ts'
 import type { Call, Contracts } from '#contracts/ports.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import { createConditionReader } from '#operator/app/status/network-condition.ts'
+import { ChainError } from '#rpc/errors.ts'
 import { createGasFunds } from '#test/support/gas-funds.ts'
 import { partialMock } from '#test/support/mock.ts'
 
@@ -15,8 +16,10 @@ const POOLS = 100
 const LIVE_POOL = (1n << 80n) | (BigInt(POOL_STAGES.indexOf('indexed')) << 240n)
 const AWAITS_PENALTY = 5_000n << 176n
 
+type Situation = { readonly gwei: bigint; readonly hasSlashing?: boolean; readonly failure?: Error }
+
 /** Returns what a new operator key lacks for a proof of 100 pools that is four days old. */
-async function readGasNeeds({ gwei, hasSlashing = false }: { readonly gwei: bigint; readonly hasSlashing?: boolean }) {
+async function readGasNeeds({ gwei, hasSlashing = false, failure }: Situation) {
   const answers: Readonly<Record<string, unknown>> = {
     isWoundDown: false,
     isSlashingPaused: false,
@@ -35,7 +38,7 @@ async function readGasNeeds({ gwei, hasSlashing = false }: { readonly gwei: bigi
     }),
     spec: { slotsPerEpoch: 32, genesisTimeMs: 0 as Milliseconds, slotDurationMs: 12_000 as Milliseconds },
     clock: { now: () => (4 * DAY * 1_000) as Milliseconds },
-    getGasFunds: async () => createGasFunds({ baseFee: gwei * GWEI }),
+    getGasFunds: async () => (failure ? Promise.reject(failure) : createGasFunds({ baseFee: gwei * GWEI })),
   })
   const { lateProof } = await readCondition()
   assert.ok(lateProof, 'the proof is late')
@@ -49,6 +52,11 @@ describe('createConditionReader, while the balance proof is late,', () => {
 
   it('names the balance that the key needs at 100 gwei', async () => {
     assert.deepEqual(await readGasNeeds({ gwei: 100n }), { balance: parseEther('0.42') })
+  })
+
+  it('still reports the late proof if the node does not tell the key’s funds', async () => {
+    const failure = new ChainError('REFUSED', 'eth_getBalance is not allowed')
+    assert.equal(await readGasNeeds({ gwei: 100n, failure }), undefined)
   })
 
   it('counts the proof of the slashings while a slashed pool awaits its penalty', async () => {
