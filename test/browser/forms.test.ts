@@ -305,6 +305,16 @@ describe('the page', {
   })
 
   describe('wrapping', () => {
+    it('fits the preview of a stake for wBondETH on a phone', async () => {
+      const tab = await openConnected('stake')
+      await tab.page.getByLabel('wBondETH').check()
+
+      await tab.page.getByLabel('Amount').fill('1')
+      await tab.waitForText(/^about 0\.\d+ wBondETH$/)
+
+      await assertPageReadable(tab.page, 'stake')
+    })
+
     it('takes one permit and one transaction, and gives what the preview shows', async () => {
       const tab = await openConnected('wrap', 3n * ETH)
 
