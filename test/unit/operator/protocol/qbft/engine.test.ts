@@ -181,11 +181,12 @@ describe('QbftEngine, setting timers', () => {
     assert.deepEqual(timeoutsMs, [100, 200, 400, 800, 800, 800])
   })
 
-  for (const { round, afterMs } of [
-    { round: 4, afterMs: 0 },
-    { round: 5, afterMs: 800 },
+  // Each leader is skipped only once. Otherwise Byzantine members could rush the cluster through all of its rounds.
+  for (const { title, round, afterMs } of [
+    { title: 'does not wait for an offline leader in its first turn', round: 4, afterMs: 0 },
+    { title: 'gives an offline leader the full timeout in its second turn', round: 5, afterMs: 800 },
   ]) {
-    it(`gives an offline leader ${afterMs} ms in round ${round} of a cluster of four`, () => {
+    it(title, () => {
       const engine = startMember(2, { isAway: () => true })
 
       const effects = [1, 3, 4].flatMap((from) => deliver(engine, roundChange({ from, round })))

@@ -61,7 +61,7 @@ describe('QbftEngine with a leaderless round 1', () => {
       cluster.startAll(() => 'the head')
 
       assert.deepEqual(cluster.decided(), Array(4).fill('the head'))
-      assert.equal(messageCount, 4 * 2 * 3)
+      assert.equal(messageCount, 4 * 2 * 3, 'a proposal and a commit from each of four members to the three others')
     })
 
     it('decides in round 1 although the leader is offline', () => {

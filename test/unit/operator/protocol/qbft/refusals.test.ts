@@ -1,3 +1,4 @@
+// A cluster of 16 has a quorum of 11. Each test gives messages to member 16, in round 1, and checks how it reacts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
@@ -31,8 +32,8 @@ const forge = (statement: SignedStatement): SignedStatement => ({
 
 const prepares = signByQuorum(PREPARE)
 const commits = signByQuorum(COMMIT)
-const freeChanges = signByQuorum(CHANGE)
-const preparedChanges = freeChanges.with(1, signed(2, { ...CHANGE, ...PREPARED }))
+const plainChanges = signByQuorum(CHANGE)
+const preparedChanges = plainChanges.with(1, signed(2, { ...CHANGE, ...PREPARED }))
 const laterPrepared = signed(1, { ...CHANGE, preparedRound: 2, preparedValue: OTHER_ROOT })
 
 /** The leader of each round is the member with that index. */
@@ -57,6 +58,7 @@ function react(...messages: readonly QbftMessage[]): readonly string[] {
   })
 }
 
+/** Invalid messages, grouped by the fault that the receiver reports. Each is a valid message with one flaw. */
 const REFUSED: Readonly<Record<string, Readonly<Record<string, QbftMessage>>>> = {
   'not-leader': { 'a proposal of another member': proposal(1, { signed: signed(2, PREPARE) }) },
   'bad-signature': {
@@ -69,21 +71,24 @@ const REFUSED: Readonly<Record<string, Readonly<Record<string, QbftMessage>>>> =
     'a round change without its prepared value': roundChange(PREPARED, { prepares }),
   },
   'bad-justification': {
-    'a first proposal with round changes': proposal(1, { roundChanges: freeChanges }),
+    'a first proposal with round changes': proposal(1, { roundChanges: plainChanges }),
     'a first proposal with prepares': proposal(1, { prepares }),
-    'a proposal with too few round changes': proposal(3, { roundChanges: freeChanges.slice(1) }),
-    'a proposal with round changes of another round': proposal(4, { roundChanges: freeChanges }),
+    'a proposal with too few round changes': proposal(3, { roundChanges: plainChanges.slice(1) }),
+    'a proposal with round changes of another round': proposal(4, { roundChanges: plainChanges }),
     'a proposal with a malformed round change': proposal(3, {
-      roundChanges: freeChanges.with(0, signed(1, { ...CHANGE, preparedValue: ROOT })),
+      roundChanges: plainChanges.with(0, signed(1, { ...CHANGE, preparedValue: ROOT })),
     }),
-    'a free proposal with prepares': proposal(3, { roundChanges: freeChanges, prepares }),
-    'a prepared proposal without prepares': proposal(3, { roundChanges: preparedChanges }),
+    'a proposal with prepares although no round change names a prepared value': proposal(3, {
+      roundChanges: plainChanges,
+      prepares,
+    }),
+    'a proposal of a prepared value without the prepares that prove it': proposal(3, { roundChanges: preparedChanges }),
     'a proposal of an earlier prepared value': proposal(3, {
       roundChanges: preparedChanges.with(0, laterPrepared),
       prepares,
     }),
     'a proposal of another value than its prepares': proposal(3, {
-      roundChanges: freeChanges.with(0, laterPrepared),
+      roundChanges: plainChanges.with(0, laterPrepared),
       prepares: signByQuorum({ ...PREPARE, round: 2, value: OTHER_ROOT }),
     }),
     'a round change to round 1': roundChange({ round: 1 }),
@@ -112,7 +117,7 @@ describe('QbftEngine.receive', () => {
     })
 
     it('prepares a later proposal if a quorum of round changes names no prepared value', () => {
-      assert.deepEqual(react(proposal(3, { roundChanges: freeChanges })), ['prepare'])
+      assert.deepEqual(react(proposal(3, { roundChanges: plainChanges })), ['prepare'])
     })
 
     it('prepares a later proposal of the value that a quorum has prepared', () => {
@@ -130,7 +135,7 @@ describe('QbftEngine.receive', () => {
 
   for (const [fault, messages] of Object.entries(REFUSED))
     for (const [name, message] of Object.entries(messages))
-      it(`reports ${fault} for ${name}`, () => assert.deepEqual(react(message), [fault]))
+      it(`refuses ${name}, and reports the fault "${fault}"`, () => assert.deepEqual(react(message), [fault]))
 
   describe('with a forged prepare', () => {
     // Members 1 to 10 and the receiver itself would be a quorum, but the prepare of member 2 is forged.
