@@ -7,7 +7,7 @@ const STORE_NAMESPACE = 'bond'
 const MIN_SHARED_LOSS_DIVISOR = 1_000n
 
 /** `wei` is a decimal number, and `at` is when the operator noticed the loss, in Unix milliseconds. */
-export type BondLoss = { readonly wei: string; readonly at: number }
+type BondLoss = { readonly wei: string; readonly at: number }
 
 /** The latest loss of each kind: a penalty of the producer's own, and its part of a loss that all bonds shared. */
 export type BondLosses = { readonly penalty?: BondLoss | undefined; readonly shared?: BondLoss | undefined }
