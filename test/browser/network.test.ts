@@ -131,7 +131,7 @@ describe('the page of a network with pools', {
     const row = (name: RegExp) => visit.page.getByRole('row', { name })
     // The second pool has left the entry queue, and the other two have not deposited.
     await row(/^In validators 2 pools 192\.\d{6}$/).waitFor()
-    await row(/^The price of 1 wBondETH/)
+    await row(/^The price of wBondETH/)
       .getByText(formatFixed(await chain.stakingPool.getPooledEthByShares(ETH)))
       .waitFor()
     await visit.page.getByRole('link', { name: 'See each pool’s proven balance' }).click()

@@ -26,9 +26,7 @@ export function PoolFacts({ pool }: { readonly pool: Pool }) {
         )}
         {pool.publicKey !== undefined && (
           <Fact name="Public key">
-            <code class="hash" title={pool.publicKey}>
-              {pool.publicKey}
-            </code>
+            <code class="address">{pool.publicKey}</code>
           </Fact>
         )}
         {hasCluster && !isClosed(pool) && <Fact name="Term">{describeTerm(pool)}</Fact>}

@@ -64,7 +64,7 @@ export function NetworkScreen() {
         <section class="card">
           <table>
             <caption>Latest balance proofs, in ETH</caption>
-            <TableHead names={['When', 'Staked', '1 wBondETH']} />
+            <TableHead names={['When', 'Staked', '1\u00a0wBondETH']} />
             <tbody>
               {store.history.value
                 .slice(-RECENT_PROOFS)

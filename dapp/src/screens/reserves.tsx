@@ -65,7 +65,7 @@ function Ledger({ proof, sums, overview }: Report) {
         <Line name="Backing all stakes now" amount={formatFixed(sums.backing)} isSum={true} />
         <Line name="All shares" note="one wBondETH is one share" amount={`÷ ${formatFixed(overview.totalShares)}`} />
         <Line
-          name="The price of 1 wBondETH"
+          name="The price of wBondETH"
           amount={formatFixed((sums.backing * UNIT) / overview.totalShares)}
           isSum={true}
         />
