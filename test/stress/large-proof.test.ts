@@ -65,6 +65,21 @@ describe('A balance proof, while beacon nodes prune each state that is final,', 
     })
   }
 
+  it('completes in the last three hours before a wind-down, although it needs several well-funded keys', async () => {
+    const secondsLeft = 3 * 3_600
+
+    const { minutes } = await simulateLargeProof({
+      pools: 5_000,
+      seed: 1,
+      gasPrice: 15n * GWEI,
+      wallet: 35n * 10n ** 16n,
+      age: 28 * 86_400 - secondsLeft,
+      maxBlocks: secondsLeft / 12,
+    })
+
+    assert.notEqual(minutes, undefined, 'the proof did not complete')
+  })
+
   it('completes for 1,250 pools at 10 gwei although keys hold between 0.05 and 0.1 ETH', async () => {
     const { minutes } = await simulateLargeProof({
       pools: 1_250,

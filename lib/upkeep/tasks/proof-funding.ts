@@ -23,7 +23,10 @@ const STATE_EPOCHS = 3
  * means would empty one key per turn, and have nothing left when gas gets cheaper.
  */
 export const LONG_SHOT_EPOCHS = 64
-/** The same for a proof that starts or ends a slashing pause. It is less than mainnet's `minRequestAge`. */
+/**
+ * The same for a proof that starts or ends a slashing pause, or if a wind-down is imminent. It is less than mainnet's
+ * `minRequestAge`.
+ */
 export const PAUSE_LONG_SHOT_EPOCHS = 8
 /** When much is at stake, a long shot also hopes that the beacon nodes keep the state for this many more turns. */
 const HOPED_FOR_TURNS = 12
@@ -46,6 +49,8 @@ export type ProofPlan = {
   readonly needsSlashings: boolean
   readonly changesPause: boolean
   readonly isWindDownNear: boolean
+  /** Whether the network can be wound down within a `balanceProofInterval`, which leaves few regular long shots. */
+  readonly isWindDownImminent?: boolean
 }
 
 /**
@@ -75,9 +80,9 @@ export function isLikelyToFinish(plan: ProofPlan, funds: GasFunds, initial: GasF
 
 /** The optimistic estimate, for the snapshots of a few epochs: every later turn has a key as well funded as this one. */
 function isLongShot(plan: ProofPlan, funds: GasFunds, initial: GasFunds): boolean {
-  const { stateSlot = plan.headSlot, slotsPerEpoch, changesPause, isWindDownNear } = plan
+  const { stateSlot = plan.headSlot, slotsPerEpoch, changesPause, isWindDownNear, isWindDownImminent } = plan
   const epoch = Math.floor(stateSlot / slotsPerEpoch)
-  if (epoch % (changesPause ? PAUSE_LONG_SHOT_EPOCHS : LONG_SHOT_EPOCHS) !== 0) return false
+  if (epoch % (changesPause || isWindDownImminent ? PAUSE_LONG_SHOT_EPOCHS : LONG_SHOT_EPOCHS) !== 0) return false
 
   const balance = plan.stateSlot === undefined ? initial.balance : max(initial.balance, DEFAULT_OPERATOR_FUNDING)
   // The pause is only a prediction, and a wrong one must not cause a wind-down.

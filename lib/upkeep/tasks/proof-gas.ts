@@ -71,6 +71,7 @@ export function createGasJudge(context: TaskContext, stakes: ProofStakes): GasJu
 /** Returns what remains to be done for a snapshot, or for a new proof if there is none. */
 async function planProof(context: TaskContext, stakes: ProofStakes, snapshot?: Snapshot): Promise<ProofPlan> {
   const { spec } = context.beacon
+  const windDownAfter = getPeriodSeconds(context, 'windDownAfter')
   const pools = await readAllLivePools(context)
   const unproven = snapshot ? pools.filter(({ id }) => id >= snapshot.nextPoolId && id <= snapshot.lastPoolId) : pools
   return {
@@ -83,6 +84,7 @@ async function planProof(context: TaskContext, stakes: ProofStakes, snapshot?: S
     urgency: getProofUrgency(context, stakes).proof,
     needsSlashings: stakes.isPaused !== stakes.changesPause,
     changesPause: stakes.changesPause,
-    isWindDownNear: stakes.age >= getPeriodSeconds(context, 'windDownAfter') / 2,
+    isWindDownNear: stakes.age >= windDownAfter / 2,
+    isWindDownImminent: stakes.age >= windDownAfter - getPeriodSeconds(context, 'balanceProofInterval'),
   }
 }

@@ -46,6 +46,8 @@ export type LargeProofOptions = {
   readonly gasPrice?: bigint
   /** The base fee doubles after this many blocks. */
   readonly doublesAfter?: number
+  /** Seconds since the last proof. The default is just over two days, when the next one is due at any price. */
+  readonly age?: number
   /** The model gives up after this many blocks. The default is five hours. */
   readonly maxBlocks?: number
   /** The priority fee, in wei per gas. */
@@ -91,11 +93,11 @@ class ModelChain {
   #provenAt: bigint
   #waiting: (() => void)[] = []
 
-  /** The last proof is so old that the next one is due at `block`. */
-  constructor(pools: number, block: number) {
+  /** The last proof is `age` seconds old at `block`. */
+  constructor(pools: number, block: number, age = 2 * DAY + 600) {
     this.#pools = pools
     this.block = block
-    this.#provenAt = BigInt(block * SLOT_SECONDS - 2 * DAY - 600)
+    this.#provenAt = BigInt(block * SLOT_SECONDS - age)
     this.bytesPerPool = 32 * (Math.log2(BALANCE_LEAVES / pools) + 1.1)
   }
 
@@ -270,7 +272,7 @@ export async function simulateLargeProof(options: LargeProofOptions): Promise<La
   const random = new Random(seed)
   // The later in its epoch a snapshot is taken, the sooner its state is pruned.
   const start = 10_001 * SLOTS_PER_EPOCH + TURN_BLOCKS * random.int(0, 3)
-  const chain = new ModelChain(pools, start - 1)
+  const chain = new ModelChain(pools, start - 1, options.age)
   if (options.staleProgress !== undefined) chain.addStaleSnapshot(options.staleProgress)
 
   const getBaseFee = (): bigint => (chain.block < start + doublesAfter ? gasPrice : 2n * gasPrice)
