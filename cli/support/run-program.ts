@@ -44,6 +44,12 @@ function getSettingHint(message: string): string {
   return hasInstallation() && !isRoot() ? `${SUDO_HINT}\n` : `${hint}\n`
 }
 
+/** Commander repeats a rejected value, but a URL with a path, a query or credentials may contain an API key. */
+const hideRejectedUrl = (message: string): string =>
+  message.replace(/(?<=<url>' (?:argument|value) ').*?(?='(?: from env '\w+')? is invalid)/s, (url) =>
+    /[/?@]/.test(url.replace('://', '')) ? '…' : url,
+  )
+
 /**
  * Configures a program's output: help is as wide as the terminal, and an error begins with the program's name.
  * Hints may follow on further lines.
@@ -57,7 +63,7 @@ export function configureOutput(program: Command): Command {
       writeErr: (text) => void process.stderr.write(rewriteCommandName(text)),
       outputError: (text, write) =>
         write(
-          text.replace(/^error: /, `${program.name()}: `) +
+          hideRejectedUrl(text).replace(/^error: /, `${program.name()}: `) +
             describeUnknownArgument(program, text) +
             getSettingHint(text),
         ),

@@ -1,7 +1,7 @@
 import { anything, integer, list, oneOf, record, type Schema, text as textOf } from '#common/schema.ts'
 import { withFailover } from '#ethereum/endpoints/failover.ts'
 import { readText } from '#rpc/read-text.ts'
-import { toFetchTarget } from '#rpc/url.ts'
+import { redactSecrets, toFetchTarget } from '#rpc/url.ts'
 
 /** Methods that the page calls. None of them sends, signs or changes anything. */
 const READ_METHODS = new Set([
@@ -96,7 +96,16 @@ async function post(rpcUrl: string, body: string): Promise<HttpResponse> {
     body,
     signal: AbortSignal.timeout(TIMEOUT_MS),
   })
-  return { status: response.status, text: await readText(response) }
+  return { status: response.status, text: redactErrors(await readText(response), rpcUrl) }
+}
+
+/** Removes the URL's secrets from a JSON response. Hex data stays, because a short password can occur in it by chance. */
+function redactErrors(text: string, rpcUrl: string): string {
+  if (redactSecrets(text, rpcUrl) === text) return text
+
+  const redact = (_: string, value: unknown): unknown =>
+    typeof value === 'string' && !/^0x[0-9a-f]*$/i.test(value) ? redactSecrets(value, rpcUrl) : value
+  return JSON.stringify(parseJson(text, anything), redact) ?? ''
 }
 
 /** Parses and validates JSON. Undefined if it is malformed or does not match the schema. */

@@ -27,7 +27,10 @@ const ORDINARY_WORD = /^(.{0,7}|[a-z]{8,15})$/
 export function redactSecrets(text: string, endpoint: string): string {
   const { pathname, search, username, password } = new URL(endpoint)
   const basicAuth = toFetchTarget(endpoint).headers.authorization?.replace('Basic ', '') ?? ''
-  const parts = [...`${pathname}${search}`.split(/[/?&=]/), username].filter((part) => !ORDINARY_WORD.test(part))
+  const target = `${pathname}${search}`
+  const parts = [...target.split(/[/?&=]/), ...target.split(/%[0-9a-f]{2}|[^\w-]/i), username].filter(
+    (part) => !ORDINARY_WORD.test(part),
+  )
   return [pathname.replace(/\/$/, ''), search, password, basicAuth, ...parts]
     .flatMap((secret) => [secret, percentDecode(secret), encodeURIComponent(secret)])
     .filter((secret) => secret.length > 3)

@@ -152,6 +152,15 @@ describe('openpools', { concurrency: 2 }, () => {
     assert.match(empty.stderr, /'--http-host <address>' value '' from env 'OPENPOOLS_HTTP_HOST' is invalid/)
   })
 
+  it('does not repeat a rejected URL that may contain a secret', async () => {
+    const fromFlag = await openpoolsShared(['run', '--rpc-url', 'wss://node.example/v3/made-up-key'])
+    const fromEnv = await openpoolsShared(['run'], { OPENPOOLS_BEACON_URL: 'https://me:made-up-key@node.example' })
+
+    assert.match(fromFlag.stderr, /'--rpc-url <url>' argument '…' is invalid/)
+    assert.match(fromEnv.stderr, /'--beacon-url <url>' value '…' from env 'OPENPOOLS_BEACON_URL' is invalid/)
+    assert.doesNotMatch(fromFlag.stderr + fromEnv.stderr, /made-up-key/)
+  })
+
   it('generates keys only once, encrypted and readable only by their owner', async () => {
     const created = await openpools([...getInit('b'), '--json'])
     assert.equal(created.status, 0, created.stderr)

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { describe, it } from 'node:test'
 import { inspect } from 'node:util'
+import { forwardRpc } from '#dapp/server/forward.ts'
 import { readEvents } from '#ethereum/beacon/api/event-stream.ts'
 import { getData } from '#ethereum/beacon/api/rest.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
@@ -40,6 +41,24 @@ describe('The token in a node’s URL', () => {
     }
   }
 
+  for (const [kind, status, body] of [
+    ['a JSON-RPC error', 200, (path: string) => ({ id: 1, error: { code: -32_000, message: `unknown ${path}` } })],
+    ['the JSON page of a proxy', 404, (path: string) => ({ message: `unknown ${path}` })],
+  ] as const) {
+    it(`is not forwarded to the page if an execution client repeats it in ${kind}`, async (t) => {
+      const server = new TestServer(
+        ({ url = '' }, response) => void response.writeHead(status).end(JSON.stringify(body(url))),
+      )
+      await server.start()
+      t.after(() => server.stop())
+      const request = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'eth_chainId' })
+
+      const answer = await forwardRpc(request, { rpcUrls: [`${server.url}/v3/${TOKEN}`], allowSend: false })
+
+      assert.match(answer, /"unknown …"/)
+    })
+  }
+
   it('is not in the error if a beacon node refuses its event stream', async (t) => {
     const server = new TestServer(({ url }, response) => void response.writeHead(404).end(`Nothing at ${url}`))
     await server.start()
@@ -56,6 +75,12 @@ describe('redactSecrets', () => {
   for (const { title, url, text, expected } of [
     { title: 'removes a key in the query', url: `http://node/?key=${TOKEN}`, text: `bad ${TOKEN}`, expected: 'bad …' },
     { title: 'removes a decoded password', url: 'http://me:p%40ss@node', text: 'bad p@ss', expected: 'bad …' },
+    {
+      title: 'removes a key whose punctuation the text has escaped',
+      url: `http://node/bearer:${TOKEN}`,
+      text: `bearer&#58;${TOKEN}`,
+      expected: 'bearer&#58;…',
+    },
     { title: 'removes basic authentication', url: 'http://me:pass@node', text: btoa('me:pass'), expected: '…' },
     {
       title: 'keeps a word of the path, by which a revert is recognized',
