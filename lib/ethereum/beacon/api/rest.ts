@@ -20,7 +20,9 @@ export function buildUrl(url: string, path: string): URL {
   const superfluous = API_PATH.exec(joined.pathname)
 
   if (superfluous !== null) {
-    const extra = joined.pathname.slice(superfluous.index)
+    // The rest of the path may contain an access token.
+    const isEnd = superfluous.index + superfluous[0].length === joined.pathname.length
+    const extra = isEnd ? superfluous[0] : `${superfluous[0]} and all that follows`
     throw new BeaconError(
       'WRONG_ENDPOINT',
       `remove ${extra} from the beacon node's URL: the operator adds the API paths itself`,

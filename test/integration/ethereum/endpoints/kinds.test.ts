@@ -62,7 +62,8 @@ describe('connecting to a wrong URL', () => {
     for (const [path, extra] of [
       ['/eth/v1', '/eth/v1'],
       ['/token/eth/v1/', '/eth/v1/'],
-      ['/eth/v2/beacon/blocks/head', '/eth/v2/beacon/blocks/head'],
+      ['/eth/v2/beacon/blocks/head', '/eth/v2/ and all that follows'],
+      ['/eth/v1/secret-token', '/eth/v1/ and all that follows'],
     ]) {
       const message = `remove ${extra} from the beacon node's URL: the operator adds the API paths itself`
       await assert.rejects(loadBeaconSpec(`${beacon.url}${path}`), { code: 'WRONG_ENDPOINT', message })
