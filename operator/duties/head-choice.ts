@@ -1,5 +1,6 @@
 import type { BlsSignature, MemberIndex, Milliseconds, Root } from '#common/ids.ts'
 import { raceAbort } from '#common/time.ts'
+import { logBug } from '#ethereum/background.ts'
 import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { getDueTimes } from './deadlines.ts'
@@ -25,7 +26,7 @@ type Choice = {
   reconsider: () => void
 }
 
-export type HeadChoicePorts = Pick<StagePorts, 'beacon' | 'signer' | 'partials' | 'view' | 'time'>
+export type HeadChoicePorts = Pick<StagePorts, 'beacon' | 'signer' | 'partials' | 'view' | 'time' | 'log'>
 
 /**
  * Gets a quorum of the cluster to sign the same head block as the validator's sync committee message. It needs no QBFT,
@@ -76,7 +77,7 @@ export class HeadChoice {
           .then((signedHead) => ended.aborted || this.#send(duty, signedHead, ended))
           // The signer has signed this slot's first head but refuses this one. If that lasts, the next duty reports
           // why.
-          .catch(() => undefined)
+          .catch(logBug(this.#ports.log, 'signing another head'))
       }
     }
 

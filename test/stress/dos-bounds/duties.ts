@@ -142,7 +142,7 @@ export async function openDuties() {
   const view = new BeaconView({ beacon, time, log: silentLog })
   for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })
 
-  const heads = new HeadChoice({ beacon, signer, partials, view, time })
+  const heads = new HeadChoice({ beacon, signer, partials, view, time, log: silentLog })
   const receive = createDutyRouter({
     pools: { at: () => pools },
     consensus,

@@ -100,7 +100,7 @@ function createCluster(size: number, delayMs: (from: number, to: number) => numb
         return keys.sign(member(self), getRequestRoot(request))
       },
     })
-    return { duty, heads: new HeadChoice({ beacon, signer, partials, view, time }), view }
+    return { duty, heads: new HeadChoice({ beacon, signer, partials, view, time, log: silentLog }), view }
   }
 
   /** Lets a member sign a head, and returns the one that wins. Undefined if none does in the slot. */
