@@ -219,7 +219,10 @@ describe('BeaconView.hasBlock for a block that no head event has announced', () 
     assert.equal(listener.mock.callCount(), 1)
   })
 
-  for (const [reason, blockSlot] of Object.entries({ 'is 40 slots old': slot(60), 'does not exist': undefined })) {
+  for (const [reason, blockSlot] of Object.entries({
+    'is more than an epoch old': slot(60),
+    'does not exist': undefined,
+  })) {
     it(`keeps returning false, and notifies no one, if the block ${reason}`, async (t) => {
       const { view, node } = await setUp()
       const listener = t.mock.fn()

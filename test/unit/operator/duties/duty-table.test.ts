@@ -322,8 +322,9 @@ for (const [fork, now] of Object.entries({ Fulu: epoch(FULU_EPOCH + 1), Gloas: e
   })
 }
 
+// From Gloas on, a proposer tells builders its fee recipient and gas limit in advance. These are its "preferences".
 describe('DutyTable.getPreferences', () => {
-  it('returns nothing for a proposal before Gloas', async () => {
+  it('returns nothing for a proposal before Gloas, which introduces preferences', async () => {
     const { table, ensureProposers } = setUp()
 
     await ensureProposers(EPOCH)
