@@ -1,3 +1,4 @@
+import type { Producer } from '#client/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { createNetworkReader } from '#contracts/network-reader.ts'
 import type { Call, ChainView, NetworkReader, TransactionOutcome } from '#contracts/ports.ts'
@@ -5,7 +6,14 @@ import type { Backoff } from './backoff.ts'
 import type { SnapshotSelector } from './state/snapshots.ts'
 import type { StabilityTracker } from './state/stability.ts'
 import { getStateTurnBlocks, listTurnCandidates, TURN_BLOCKS } from './state/turns.ts'
-import { capRequestFee, getProvableSlot, type Task, type TaskContext, type UpkeepPorts } from './task.ts'
+import {
+  capRequestFee,
+  getProvableSlot,
+  getSlotTimestamp,
+  type Task,
+  type TaskContext,
+  type UpkeepPorts,
+} from './task.ts'
 import { balanceProofTask } from './tasks/balance-proofs.ts'
 import { choreTasks } from './tasks/chores.ts'
 import { drawTask, requestPoolTask } from './tasks/clusters.ts'
@@ -65,7 +73,11 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
     if (isNew()) {
       const isOwn =
         task.isExemptFromTurns ??
-        (await isOwnTurn(listTurnCandidates(task.id, number, networkReader.lastIds.producerId), ports, networkReader))
+        (await isOwnTurn(listTurnCandidates(task.id, number, networkReader.lastIds.producerId), {
+          ...ports,
+          ...provable,
+          networkReader,
+        }))
       // Check again after the await: a run for a newer block may have stored this turn meanwhile.
       if (isNew())
         turns.set(task.id, { number, lastBlock, isOwn, hasSent: false, isEnding: view.headBlock >= lastBlock })
@@ -113,19 +125,26 @@ function listTasks({ lastIds }: NetworkReader, { payer, mayDeposit }: UpkeepPort
   ]
 }
 
-/** Returns whether the first candidate that still has its bond is a producer of this operator. */
+/**
+ * Returns whether a producer takes turns at `time` (Unix seconds). Only a wind-down lets a bond be withdrawn before it
+ * unlocks, and anyone may do that for all producers. They must keep their turns then, or no one would exit the pools.
+ */
+const takesTurns = ({ isBondWithdrawn, left }: Producer, time: number): boolean =>
+  !isBondWithdrawn || time < (left?.bondUnlocksAt ?? 0)
+
+/** Returns whether the first candidate that takes turns is a producer of this operator. */
 async function isOwnTurn(
   candidates: readonly ProducerId[],
-  { ownProducerIds }: UpkeepPorts,
-  networkReader: NetworkReader,
+  context: Pick<UpkeepPorts, 'ownProducerIds'> & Pick<TaskContext, 'networkReader' | 'beacon' | 'slot'>,
 ): Promise<boolean> {
+  const { ownProducerIds, networkReader } = context
   // Candidates after this operator's last one cannot change the result. Usually the operator has no candidate, so
   // `lastOwn` is −1 and nothing is read.
   const lastOwn = candidates.findLastIndex((candidate) => ownProducerIds.includes(candidate))
 
   for (const id of candidates.slice(0, lastOwn + 1)) {
     const [producer] = await networkReader.getProducers([id])
-    if (producer?.isBondWithdrawn === false) return ownProducerIds.includes(id)
+    if (producer !== undefined && takesTurns(producer, getSlotTimestamp(context))) return ownProducerIds.includes(id)
   }
 
   return false

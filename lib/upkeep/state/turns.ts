@@ -10,8 +10,8 @@ const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b))
 /**
  * Returns the candidates for one turn of a task, among the producer ids 1 to `lastId`. Anybody may send an upkeep call,
  * but all senders except the first would waste their gas. So each task is assigned to one producer for a few blocks, a
- * turn, by a rule that every operator computes alike. The turn belongs to the first candidate that has not withdrawn
- * its bond.
+ * turn, by a rule that every operator computes alike. The turn belongs to the first candidate that is not gone for
+ * good (`takesTurns`).
  *
  * Every id comes first exactly once in `lastId` turns, because `step` is coprime to `lastId`. Consecutive turns go to
  * distant ids, because consecutive ids often have one owner and fail together. Up to 16 pseudo-random fallbacks follow

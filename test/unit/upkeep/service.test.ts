@@ -101,6 +101,17 @@ describe('startUpkeep', () => {
     assert.ok(senders.every(hasBond))
   })
 
+  it('keeps the turns of producers whose bonds were withdrawn early, as only a wind-down allows', async () => {
+    const left = { at: 0, bondUnlocksAt: Number.MAX_SAFE_INTEGER }
+    const producers = PRODUCER_IDS.map((id) => ({ ...createProducer(id), isBondWithdrawn: true, left }))
+    fixture = new UpkeepFixture(createNetworkState(producers)).start(...PRODUCER_IDS)
+    allowEndlessPools()
+
+    await fixture.blocks(ROUND_BLOCKS)
+
+    assert.deepEqual(new Set(fixture.sent.map(({ by }) => by)), new Set(PRODUCER_IDS))
+  })
+
   it('reads only the last ids in each block of a huge network, plus one lane of pools in its turn', async () => {
     const lastIds = { producerId: 95_000, poolId: 19_000 }
     const LANE = 5
