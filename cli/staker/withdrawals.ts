@@ -25,7 +25,7 @@ import {
   parseClaimedAmount,
   parseWithdrawalRequest,
   readHoldings,
-  readOpenRequests,
+  readRequestsWithOverview,
 } from '#upkeep/staker/requests.ts'
 import { askYesOrNo } from '../support/confirm.ts'
 import {
@@ -113,9 +113,11 @@ type Wanted = { readonly open: readonly WithdrawalRequest[]; readonly overview: 
 
 /** Reads the given request, or all but dust. */
 async function readWanted(account: Holder, requestId: bigint | undefined): Promise<Wanted> {
-  const { network } = account
-  const requests = await readOpenRequests(account, requestId === undefined ? undefined : new Set([requestId]))
-  return { open: dropDust(network, requests), overview: await getOverview(network, await getLatestView(network)) }
+  const { open, overview } = await readRequestsWithOverview(
+    account,
+    requestId === undefined ? undefined : new Set([requestId]),
+  )
+  return { open: dropDust(account.network, open), overview }
 }
 
 /**

@@ -40,14 +40,18 @@ export async function readHoldings({ network, address }: Holder): Promise<Holdin
  * Reads an account's open withdrawal requests at the newest block, the oldest first.
  * @param only Reads no others than these, however many the account was given.
  */
-export async function readOpenRequests(
-  { network, address }: Holder,
+export const readOpenRequests = async (
+  holder: Holder,
   only?: ReadonlySet<bigint>,
-): Promise<readonly WithdrawalRequest[]> {
+): Promise<readonly WithdrawalRequest[]> => (await readRequestsWithOverview(holder, only)).open
+
+/** Like `readOpenRequests`, with the network's state at the same block. */
+export async function readRequestsWithOverview({ network, address }: Holder, only?: ReadonlySet<bigint>) {
   const view = await getLatestView(network)
   const overview = await getOverview(network, view)
   const owned = await getOwnedRequestIds(view, overview, address)
-  return getRequestsById(view, overview, only === undefined ? owned : owned.filter((id) => only.has(id)))
+  const ids = only === undefined ? owned : owned.filter((id) => only.has(id))
+  return { open: await getRequestsById(view, overview, ids), overview }
 }
 
 /**
