@@ -1,10 +1,12 @@
 import { canAnnualize, computeNetRate, getPriceHistory, type Rate } from '#client/history.ts'
 import { getLatestView, type Network } from '#client/network.ts'
+import { explainRedemption } from '#client/notices.ts'
 import {
   computeLossCover,
   convertToAssets,
   getOverview,
   getPosition,
+  getReturnedFraction,
   getWithdrawalRequests,
   type Position,
 } from '#client/queries.ts'
@@ -27,11 +29,12 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
   const network = await connect(flags)
   const view = await getLatestView(network)
   const overview = await getOverview(network, view)
-  const [position, requests, history, redeemable] = await Promise.all([
+  const [position, requests, history, redeemable, returned] = await Promise.all([
     getPosition(network, view, address),
     getWithdrawalRequests(view, overview, address),
     getPriceHistory(view),
     overview.isWoundDown ? view.read('windDown', 'redeemable', address) : 0n,
+    overview.isWoundDown ? getReturnedFraction(view, overview) : 0,
   ])
   const balance = convertToAssets(overview, position.shares)
   const wrapped = convertToAssets(overview, position.wrapped)
@@ -47,9 +50,7 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
     ...(growth > 0n ? [`at this rate it grows by ${formatEth(growth)} a day`] : []),
     `the reserve and the producers’ bonds absorb the first ${formatEth(computeLossCover(overview))} of any loss before stakers do`,
   ]
-  const redemption = [
-    `it can redeem ${formatEth(redeemable)} for its bETH now, and more if validators are still exiting`,
-  ]
+  const redemption = [`it can redeem ${formatEth(redeemable)} now`, explainRedemption(returned)]
   const sentences = [
     `${address} holds ${formatEth(balance)} as bETH${formatWrapped(position, wrapped)}`,
     ...warnings.map(formatWarning),

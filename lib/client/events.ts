@@ -8,7 +8,7 @@ import type { BlockView, Network } from './network.ts'
 import type { ContractName, Contracts, EventName, EventValues } from './typed-calls.ts'
 
 /** `DEAD` in BondEther.sol. */
-const DEAD_ADDRESS = '0x000000000000000000000000000000000000dEaD'
+export const DEAD_ADDRESS = '0x000000000000000000000000000000000000dEaD'
 
 type RawLog = Pick<Log, 'address' | 'topics' | 'data'>
 

@@ -39,6 +39,13 @@ export function explainTopUp(
   return `Of this sum, ${ether(penalties)} pays the producer’s own penalties, and ${ether(shared)} replaces losses that all bonds shared. ${need}`
 }
 
+/**
+ * Explains a redemption that pays less than the stake, which would otherwise read like a loss.
+ * @param fraction The result of `getReturnedFraction`.
+ */
+export const explainRedemption = (fraction: number): string =>
+  `So far, ${Math.floor(fraction * 100)}% of the network’s ETH has come back from the validators. bETH that you have already redeemed keeps its share of the rest, so redeem again later. If no operator is running, the validators exit only when someone runs "openpools rescue all".`
+
 /** Says why deposits are limited. */
 export const explainDepositLimit = ({ maxLeverage }: Pick<Network, 'maxLeverage'>): string =>
   `The total stake is capped at ${maxLeverage} times the producers’ bonds, which absorb losses first.`

@@ -1,6 +1,7 @@
 import { createContractReader, createProviderCall } from './contracts.ts'
 import { computeEpochAnchor, type EpochAnchor } from './epochs.ts'
 import { ClientError } from './errors.ts'
+import { DEAD_ADDRESS } from './events.ts'
 import { type BlockView, getBlockTime, type Network, readEach, toBoundedCount } from './network.ts'
 
 const BASIS_POINTS = 10_000n
@@ -126,6 +127,19 @@ export function computeLossCover({ reserve, bonds, isWoundDown }: Overview): big
 }
 
 /**
+ * After a wind-down, returns how much of the network's ETH has come back for redemption, from 0 to 1. The contract
+ * hides its totals, but no one redeems the dead shares, so they show what each share has been due so far.
+ */
+export async function getReturnedFraction({ read }: BlockView, overview: Overview): Promise<number> {
+  const [due, shares] = await Promise.all([
+    read('windDown', 'redeemable', DEAD_ADDRESS),
+    read('stakingPool', 'sharesOf', DEAD_ADDRESS),
+  ])
+  const value = convertToAssets(overview, shares)
+  return due >= value ? 1 : Number(due) / Number(value)
+}
+
+/**
  * Returns the exit fee of a withdrawal request in wei, rounded as the contracts round it.
  * @example
  * const amount = parseEther('1')
@@ -237,13 +251,16 @@ export async function getOwnedRequestIds(
 /** Reads open withdrawal requests, in the order of `ids`. */
 export function getRequestsById(
   { read }: BlockView,
-  { payableUntil }: Overview,
+  overview: Overview,
   ids: readonly bigint[],
 ): Promise<readonly WithdrawalRequest[]> {
   return readEach(ids, async (id) => {
-    const { value, requestedAt, claimable, isPaid } = await read('withdrawalQueue', 'request', id)
-    const unpaidStage = requestedAt <= payableUntil ? 'awaitingEther' : 'awaitingProof'
-    return { id, stage: isPaid ? 'ready' : unpaidStage, amount: value, claimable, requestedAt: Number(requestedAt) }
+    const { value, shares, requestedAt, claimable, isPaid } = await read('withdrawalQueue', 'request', id)
+    const unpaidStage = requestedAt <= overview.payableUntil ? 'awaitingEther' : 'awaitingProof'
+    // A request that is waiting bears losses, but gets no gains.
+    const worth = convertToAssets(overview, shares)
+    const amount = isPaid || value < worth ? value : worth
+    return { id, stage: isPaid ? 'ready' : unpaidStage, amount, claimable, requestedAt: Number(requestedAt) }
   })
 }
 

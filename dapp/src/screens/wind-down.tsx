@@ -1,6 +1,7 @@
 import type { Call } from '#client/actions.ts'
 import { claimInBatches, reclaimShares, redeem, unwrap } from '#client/actions.ts'
-import { getWithdrawalRequests, isDust, type WithdrawalRequest } from '#client/queries.ts'
+import { explainRedemption } from '#client/notices.ts'
+import { getReturnedFraction, getWithdrawalRequests, isDust, type WithdrawalRequest } from '#client/queries.ts'
 import { Action } from '../components/action.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
 import { Fact } from '../components/fact.tsx'
@@ -16,10 +17,15 @@ const MAX_REQUESTS = 100
 const addUp = (amounts: readonly bigint[]): bigint => amounts.reduce((sum, amount) => sum + amount, 0n)
 
 /** What an account is owed besides the tokens that it holds. */
-type Entitlements = { readonly requests: readonly WithdrawalRequest[]; readonly redeemable: bigint }
+type Entitlements = {
+  readonly requests: readonly WithdrawalRequest[]
+  readonly redeemable: bigint
+  /** The result of `getReturnedFraction`. */
+  readonly returned: number
+}
 
 /** Shows all that an account has in a wound-down network, with one button to collect it. */
-function Redemption({ account, requests, redeemable }: Entitlements & { readonly account: Account }) {
+function Redemption({ account, requests, redeemable, returned }: Entitlements & { readonly account: Account }) {
   const network = store.network.value
   if (network === undefined) return null
 
@@ -48,7 +54,7 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
       <dl class="facts">
         {claimable > 0n && <Fact name="Claimable">{formatAmount(claimable)} ETH</Fact>}
         {waiting > 0n && <Fact name="Open requests, which become bETH again">{formatAmount(waiting)} ETH</Fact>}
-        <Fact name="Your stake">{formatAmount(stakeValue.value)} ETH</Fact>
+        <Fact name="Your stake, not redeemed yet">{formatAmount(stakeValue.value)} ETH</Fact>
         <Fact name="Your share of the ETH that has arrived">{formatAmount(redeemable)} ETH</Fact>
       </dl>
       {hasOnlyDust && !isEmpty && (
@@ -57,7 +63,7 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
       <Action name="redeem" isDisabled={isEmpty} calls={({ account: owner }) => buildCalls(owner)}>
         {isEmpty ? 'Nothing to redeem now' : 'Redeem my ETH'}
       </Action>
-      <p class="note">The validators exit one by one. You can redeem again whenever more ETH has arrived.</p>
+      <p class="note">{explainRedemption(returned)}</p>
     </section>
   )
 }
@@ -77,6 +83,7 @@ export function WindDown() {
     // The wBondETH contract never redeems its bETH, so its holders share what is redeemable for it.
     return {
       requests,
+      returned: await getReturnedFraction(view, overview),
       redeemable: ownRedeemable + (wrapperShares === 0n ? 0n : (wrapperRedeemable * wrapped) / wrapperShares),
     }
   })

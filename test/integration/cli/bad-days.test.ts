@@ -11,7 +11,7 @@ import { ETH } from '#test/support/browser/active-network.ts'
 import { serveNetwork } from '#test/support/browser/network.ts'
 import { createCommandCases } from '#test/support/command-cases.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
-import { windDown } from '#test/support/network/bad-days.ts'
+import { bookLargeLoss, windDown } from '#test/support/network/bad-days.ts'
 import { finalizeRequests, move } from '#test/support/network/fixtures.ts'
 import { SMALL } from '#test/support/network/network.ts'
 
@@ -50,6 +50,31 @@ describe('claim', () => {
 
     assert.equal(status, 1)
     assert.match(stderr, /openpools rescue all/)
+  })
+})
+
+describe('balance', () => {
+  it('shows a waiting request at its value after a loss', async () => {
+    const requestId = await chain.request(30n * ETH, staker)
+    await bookLargeLoss(chain, 1)
+
+    const { shares, value } = await chain.withdrawalQueue.request(requestId)
+    const worth = await chain.stakingPool.getPooledEthByShares(shares)
+    assert.ok(worth < (value * 95n) / 100n, 'the request has lost more than 5%')
+
+    const { requests } = JSON.parse((await user.run('balance --json')).stdout)
+
+    assert.equal(requests[0].amount, String(worth))
+  })
+
+  it('says after an early redemption how little of the ETH has come back', async () => {
+    await windDown(chain)
+    await chain.addRewards(50n * ETH)
+    await chain.windDown.connect(staker).redeem()
+
+    const { stdout } = await user.run('balance')
+
+    assert.match(stdout, /So far, 10% of the network’s ETH.*keeps its share of the rest/)
   })
 })
 
