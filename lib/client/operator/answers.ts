@@ -35,6 +35,9 @@ export const listProblems = ({ findings }: Pick<OperatorSummary, 'findings'>): r
 export const isWoundDown = ({ findings }: Pick<OperatorSummary, 'findings'>): boolean =>
   findings.some(({ code }) => code === 'WOUND_DOWN')
 
+/** Warnings about these subjects make the headline, so that one about a backup cannot stand in for a slashing. */
+const MONEY_SUBJECTS: readonly string[] = ['slashing', 'network', 'bond']
+
 /** Says whether all is well, and whose fault the worst findings are. */
 export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'ready' | 'clusters'>): string {
   const problems = listProblems(summary)
@@ -52,6 +55,9 @@ export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'read
   const blames = new Set(worst.map(({ blame }) => blame))
 
   if (summary.ready && worst[0]?.severity !== 'critical') {
+    const news = worst.find(({ subject }) => MONEY_SUBJECTS.includes(subject))
+    if (news !== undefined) return `Ready, but ${news.title}`
+
     const about = (['machine', 'cluster'] as const)
       .filter((blame) => blames.has(blame))
       .map((blame) => BLAME_LABELS[blame])
@@ -169,7 +175,7 @@ const CDT_STEP = 10n ** 16n
 
 /** Returns the bond, the pay of ended terms and the pay of running terms, each summed over the operator's producers. */
 export function describeEarnings(
-  summary: Pick<OperatorSummary, 'pools' | 'producers'>,
+  summary: Pick<OperatorSummary, 'pools' | 'producers' | 'findings'>,
 ): readonly (readonly [name: string, text: string])[] {
   const { producers } = summary
   /** A sum that lacks a producer would be wrong, so it is undefined. */
@@ -190,7 +196,7 @@ export function describeEarnings(
     return `${eth} and ${formatExactEth(cdt - (cdt % CDT_STEP))} CDT since ${since}${note}`
   }
 
-  const paymentAt = findEarliestPayment(summary)
+  const paymentAt = isWoundDown(summary) ? undefined : findEarliestPayment(summary)
   const date = paymentAt === undefined ? '' : `. Earliest payout: ${formatTime(paymentAt)}`
   const running = sum(producers.map(({ runningPay }) => runningPay))
   const describeRunning = (eth: string): string =>

@@ -6,14 +6,18 @@ const STORE_NAMESPACE = 'bond'
 /** A shared loss below this fraction of a bond is not reported. A few missed attestations can cause one. */
 const MIN_SHARED_LOSS_DIVISOR = 1_000n
 
-/** `wei` is a decimal number, and `at` is when the operator noticed the loss, in Unix milliseconds. */
+/** A loss stays news for this many days, and further losses within that time are added to it. */
+export const BOND_LOSS_DAYS = 3
+export const BOND_LOSS_MS = BOND_LOSS_DAYS * 86_400_000
+
+/** `wei` is a decimal number, and `at` is when the operator last noticed a loss, in Unix milliseconds. */
 type BondLoss = { readonly wei: string; readonly at: number }
 
 /** The latest loss of each kind: a penalty of the producer's own, and its part of a loss that all bonds shared. */
 export type BondLosses = { readonly penalty?: BondLoss | undefined; readonly shared?: BondLoss | undefined }
 
-/** The bond's bETH shares and penalties (wei) at the last reading, as decimal numbers. */
-type Reading = BondLosses & { readonly shares: string; readonly penalties: string }
+/** The bond's bETH shares, their value and its penalties (wei) at the last reading, as decimal numbers. */
+type Reading = BondLosses & { readonly shares: string; readonly held: string; readonly penalties: string }
 
 type Sources = {
   readonly contracts: Pick<Contracts, 'read' | 'parameters'>
@@ -39,24 +43,35 @@ export async function readBondLosses({ contracts, self, store, now }: Sources): 
   const last = stored === undefined ? undefined : (JSON.parse(stored) as Reading)
   if (isBondWithdrawn) return { penalty: last?.penalty, shared: last?.shared }
 
-  const toWei = (amount: bigint) =>
-    contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [amount] })
+  const held = await contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [shares] })
+  const shrinkage = last === undefined ? contracts.parameters.bond - held : valueLostShares(last, shares)
 
-  const readShrinkage = async (): Promise<bigint> => {
-    if (last === undefined) return contracts.parameters.bond - (await toWei(shares))
-    return shares < BigInt(last.shares) ? toWei(BigInt(last.shares) - shares) : 0n
+  const add = (earlier: BondLoss | undefined, wei: bigint): BondLoss => {
+    const isRecent = earlier !== undefined && now - earlier.at <= BOND_LOSS_MS
+    return { wei: String(isRecent ? BigInt(earlier.wei) + wei : wei), at: now }
   }
 
   const lastPenalties = BigInt(last?.penalties ?? 0)
   const penalty = penalties > lastPenalties ? penalties - lastPenalties : 0n
-  const shared = (await readShrinkage()) - penalty
+  const shared = shrinkage - penalty
   const isSharedLoss = shared >= contracts.parameters.bond / MIN_SHARED_LOSS_DIVISOR
   const losses: BondLosses = {
-    penalty: penalty > 0n ? { wei: String(penalty), at: now } : last?.penalty,
-    shared: isSharedLoss ? { wei: String(shared), at: now } : last?.shared,
+    penalty: penalty > 0n ? add(last?.penalty, penalty) : last?.penalty,
+    shared: isSharedLoss ? add(last?.shared, shared) : last?.shared,
   }
 
-  const reading = JSON.stringify({ shares: String(shares), penalties: String(penalties), ...losses } satisfies Reading)
+  const reading = JSON.stringify({
+    shares: String(shares),
+    held: String(held),
+    penalties: String(penalties),
+    ...losses,
+  } satisfies Reading)
   if (reading !== stored) store.put(STORE_NAMESPACE, String(self), reading)
   return losses
+}
+
+/** Returns the wei that a bond has lost, at the last reading's price: a loss that takes all bonds lowers the price too. */
+function valueLostShares(last: Reading, shares: bigint): bigint {
+  const lastShares = BigInt(last.shares)
+  return shares < lastShares ? ((lastShares - shares) * BigInt(last.held)) / lastShares : 0n
 }

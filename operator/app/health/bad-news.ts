@@ -8,7 +8,7 @@ import { formatIds, formatRoughDuration, formatTime } from '#common/text.ts'
 import type { ChainView, GasStatus } from '#contracts/ports.ts'
 import { getEpochStartTime, type SlotSchedule } from '#ethereum/spec/slots.ts'
 import type { GasNeeds } from '#upkeep/tasks/gas-needs.ts'
-import type { BondLosses } from '../account/bond-losses.ts'
+import { BOND_LOSS_MS, type BondLosses } from '../account/bond-losses.ts'
 import type { Incidents, Inclusion } from '../status/incidents.ts'
 import type { NetworkCondition } from '../status/network-condition.ts'
 import type { Case } from './pool-findings.ts'
@@ -34,7 +34,6 @@ const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
 const MAX_LISTED = 3
 
-export const BOND_LOSS_DAYS = 3
 /** A new operator gets this long for its first check-in, and for the proofs that were due before any operator ran. */
 const CATCH_UP_MS = 30 * MINUTE_MS
 /** On mainnet, a check-in is due after 7 days, old after 9, and valid for 28. */
@@ -85,7 +84,7 @@ export function findOtherSlashings({ view, ownProducerIds, condition, spec }: Ne
 export function findBondLosses({ bondLosses, now }: NewsFacts, kind: keyof BondLosses): Case | undefined {
   const recent = [...(bondLosses ?? [])].flatMap(([producerId, losses]) => {
     const loss = losses?.[kind]
-    return loss !== undefined && now - loss.at <= BOND_LOSS_DAYS * DAY_MS ? { producerId, ...loss } : []
+    return loss !== undefined && now - loss.at <= BOND_LOSS_MS ? { producerId, ...loss } : []
   })
   if (recent.length === 0) return undefined
 
@@ -100,6 +99,11 @@ export function findBondLosses({ bondLosses, now }: NewsFacts, kind: keyof BondL
 
 export function findWindDown({ condition, view, ownProducerIds = [] }: NewsFacts): Case | undefined {
   if (!condition?.isWoundDown) return undefined
+
+  if (condition.areBondsBurned) {
+    const advice = 'there is no bond to withdraw. Keep this operator running until its pools have exited'
+    return { cause: 'the wind-down is final. It came during a slashing pause, so all bonds were burned', advice }
+  }
 
   const cause = 'the wind-down is final. No new clusters are needed, and all bonds are unlocked'
   const hasTakenBonds = ownProducerIds.every((id) => view?.head.producers.get(id)?.isBondWithdrawn)

@@ -14,10 +14,10 @@ import { getEpochAt, getEpochStartTime, getSlotAt, getSlotDurationMs, type SlotS
 import { hasEndpoint, hasPeerId, tryParsePeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { type BackupStatus, SIGNER_SYNC_TASK } from '#operator/adapters/remote-signer/calls.ts'
 import type { DialBackCount } from '#operator/ports/peers.ts'
+import { BOND_LOSS_DAYS } from '../account/bond-losses.ts'
 import { type Attesting, MAX_SILENT_EPOCHS } from '../status/attesting.ts'
 import { describeLateFinality } from '../status/stalls.ts'
 import {
-  BOND_LOSS_DAYS,
   findBondLosses,
   findChainSplit,
   findDoubleVote,
@@ -288,7 +288,8 @@ export const FINDINGS = {
     subject: 'network',
     stops: NOTHING,
     isLogged: true,
-    meaning: 'The network has ended for good. Its pools exit, and all bonds are unlocked.',
+    meaning:
+      'The network has ended for good. Its pools exit. All bonds are unlocked, or burned if a slashing pause was active.',
     advice:
       'run "openpools leave --take-bond", and redeem the owner’s bETH with "openpools rescue all". Keep this operator running while it has a pool',
     find: findWindDown,

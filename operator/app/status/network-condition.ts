@@ -13,6 +13,8 @@ import { getProofUrgency } from '#upkeep/tasks/proof-gas.ts'
 /** How the whole network is doing, according to its contracts. Only findings use it, so it decides nothing. */
 export type NetworkCondition = {
   readonly isWoundDown: boolean
+  /** Whether the wind-down came during a slashing pause. */
+  readonly areBondsBurned: boolean
   readonly isSlashingPaused: boolean
   /** Whether any pool has ever deposited. */
   readonly hasLaunched: boolean
@@ -54,6 +56,7 @@ export function createConditionReader(sources: Sources): () => Promise<NetworkCo
     const late = isWoundDown ? undefined : await readLateProof(sources)
     return {
       isWoundDown,
+      areBondsBurned: isWoundDown && (await hasLastProofPaused(contracts)),
       isSlashingPaused: await contracts.read({ contract: 'stakingPool', method: 'isSlashingPaused', args: [] }),
       hasLaunched: (await contracts.read({ contract: 'pools', method: 'firstDepositAt', args: [] })) > 0n,
       slashedPools,
@@ -63,6 +66,12 @@ export function createConditionReader(sources: Sources): () => Promise<NetworkCo
       },
     }
   }
+}
+
+/** A wind-down clears `isSlashingPaused`, but the last balance proof still shows whether the pause was on. */
+async function hasLastProofPaused(contracts: Sources['contracts']): Promise<boolean> {
+  const pausedAt = await contracts.read({ contract: 'accounting', method: 'lastPausedAt', args: [] })
+  return pausedAt === (await contracts.read({ contract: 'stakingPool', method: 'lastProofAt', args: [] }))
 }
 
 /** The advice on gas needs more of the node than the news does, and must not withhold the news if that fails. */

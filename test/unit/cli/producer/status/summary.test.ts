@@ -117,6 +117,12 @@ describe('formatSummary', () => {
     assert.match(toText(createStatus([], { findings })), /New seats none, because the network is wound down$/)
   })
 
+  it('leads with a slashing, and not with a warning about the backup', () => {
+    const backup = mockFinding({ subject: 'backup', severity: 'warning', stops: [] })
+    const slashing = { ...backup, subject: 'slashing', title: 'pool 7 was slashed' }
+    assert.match(toText(createStatus([], { findings: [backup, slashing] })), /^Ready, but pool 7 was slashed\./)
+  })
+
   it('names a slashing for which three critical findings leave no room', () => {
     const slashing = mockFinding({ title: 'pool 7 was slashed', severity: 'warning', stops: [] })
     const findings = [slashing, mockFinding(), mockFinding(), mockFinding()]
