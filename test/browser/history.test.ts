@@ -61,6 +61,17 @@ describe('an account’s history', {
     assert.deepEqual(await readRewards(), before)
   })
 
+  it('keeps the date of its last reward after a wind-down', async () => {
+    const readLastReward = async () =>
+      (await readRewards()).rows.findLast(({ type, stakeChange }) => type === 'reward' && stakeChange > 0n)
+    await windDown(chain)
+
+    const before = await readLastReward()
+    await chain.wait({ days: 30 })
+
+    assert.deepEqual(await readLastReward(), before)
+  })
+
   it('lists a redemption, and each payment for it', async () => {
     await windDown(chain)
 

@@ -1,8 +1,9 @@
 import { useSignal } from '@preact/signals'
 import { getAddress, isAddress } from 'ethers'
-import { computeGains, type Gain, getMovements, type RecordedMovement } from '#client/history.ts'
-import type { BlockView, Network } from '#client/network.ts'
-import { getPosition } from '#client/queries.ts'
+import { createMissingLogsError, getEventLogs } from '#client/events.ts'
+import { computeGains, type Gain, getMovements, type PricePoint, type RecordedMovement } from '#client/history.ts'
+import { type BlockView, getBlockTime, type Network } from '#client/network.ts'
+import { getPosition, type Overview } from '#client/queries.ts'
 import { createReadCache } from '../cache.ts'
 import { Chart } from '../components/chart.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
@@ -31,6 +32,13 @@ const readCached = createReadCache<readonly RecordedMovement[]>()
 /** Like `getMovements`, but scans the logs again only after the account's shares have changed. */
 function getCachedMovements(network: Network, view: BlockView, { address, shares, wrapped }: Account) {
   return readCached(network, `${address}/${shares}/${wrapped}`, () => getMovements(network, view, address))
+}
+
+/** The price stops at the wind-down. Without a point there, the last reward would be dated anew in each download. */
+async function getLastPricePoint(network: Network, view: BlockView, overview: Overview): Promise<PricePoint> {
+  const [declared] = await getEventLogs(network, view, { contract: 'windDown', event: 'Declared', indexed: [] })
+  if (declared === undefined) throw createMissingLogsError()
+  return { ...overview, time: await getBlockTime(network, declared.blockNumber) }
 }
 
 function CumulativeChart({ gains }: { readonly gains: Gains }) {
@@ -108,7 +116,7 @@ function RewardHistory({ heading, ...history }: History & { readonly heading: st
         )}
       </section>
       <section class="card">
-        {rows.length === 0 && (
+        {rows.length === 0 && store.overview.value?.isWoundDown !== true && (
           <p class="note">The first reward comes after the next balance proof, once validators are active.</p>
         )}
         <CumulativeChart gains={gains} />
@@ -174,7 +182,8 @@ function AccountRewards({ address, hasAgreed, onAgree }: Props) {
     const readEarnings = async () => {
       const movements = await getCachedMovements(source, view, account)
       const requestLosses = await getRequestLosses(source, view, { ...account, movements }, { overview, history })
-      return { gains: computeGains(history, movements, overview), requestLosses }
+      const points = overview.isWoundDown ? [...history, await getLastPricePoint(source, view, overview)] : history
+      return { gains: computeGains(points, movements, overview), requestLosses }
     }
 
     // Many wallets' nodes have no old logs. That must not raise an error for the whole page.

@@ -11,8 +11,9 @@ export async function downloadTaxFile(page: Page) {
     .trim()
     .split('\r\n')
   return lines.map((line) => {
-    const [, type, stakeChange, exitFee, claimed, stake, transaction] = line.split(',')
+    const [time, type, stakeChange, exitFee, claimed, stake, transaction] = line.split(',')
     return {
+      time,
       type,
       stakeChange: parseEther(stakeChange || '0'),
       exitFee: parseEther(exitFee || '0'),
