@@ -1,5 +1,6 @@
 import type { TestChainFlag } from '#cli/support/flags.ts'
 import { END_DATE_NOTICE, explainTopUp } from '#client/notices.ts'
+import { REVERT_MESSAGES } from '#client/reverts.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { ProducerId, Root } from '#common/ids.ts'
 import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
@@ -88,6 +89,11 @@ export function buildAddBondTransaction(
 
     const { missing, explanation } = await readShortfall(chain, producerId)
     if (missing === 0n) return undefined
+
+    // A wallet would show only that the transaction fails.
+    if (await chain.read('stakingPool', 'isWoundDown')) throw new AppError('REFUSED', REVERT_MESSAGES.WoundDown())
+    if (await chain.read('stakingPool', 'isSlashingPaused'))
+      throw new AppError('REFUSED', REVERT_MESSAGES.SlashingPauseActive())
 
     explain(explanation)
     return buildAddBond(verified, producerId, missing)

@@ -11,7 +11,7 @@ import { ETH } from '#test/support/browser/active-network.ts'
 import { serveNetwork } from '#test/support/browser/network.ts'
 import { createCommandCases } from '#test/support/command-cases.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
-import { bookLargeLoss, windDown } from '#test/support/network/bad-days.ts'
+import { bookLargeLoss, startPause, windDown } from '#test/support/network/bad-days.ts'
 import { finalizeRequests, move } from '#test/support/network/fixtures.ts'
 import { SMALL } from '#test/support/network/network.ts'
 
@@ -97,6 +97,18 @@ describe('add-bond', () => {
     })
   }
 
+  for (const [situation, prepare] of [
+    ['during a slashing pause', () => startPause(chain, 1)],
+    ['after a wind-down', () => windDown(chain)],
+  ] as const) {
+    it(`prints no transaction ${situation}`, async () => {
+      await penalize(ETH / 10n)
+      await prepare()
+
+      assert.partialDeepStrictEqual(await user.run('add-bond --producer 1 --print'), { status: 1, stdout: '' })
+    })
+  }
+
   it('says that a top-up is required if the penalties exceed half a bond', async () => {
     await penalize((21n * ETH) / 10n)
 
@@ -122,9 +134,14 @@ describe('the producer guide’s script for leaving', () => {
       const owner = Wallet.createRandom().address
       const upkeepShares = ETH / 20n
       const gasBalance = ETH / 10n
-      await chain.networkHelpers.setBalance(operator, gasBalance)
       await chain.stakingPool.connect(staker).transferShares(operator, upkeepShares)
+      await chain.wait({ days: 2 })
+      await chain.proveBalances(await chain.as(operator))
+      await chain.networkHelpers.setBalance(operator, gasBalance)
       await prepare()
+
+      const { shares: unclaimedShares } = await chain.payroll.claimableUpkeep(operator, 64)
+      assert.ok(unclaimedShares > 0n, 'the key has unclaimed pay')
 
       const filledIn = (commands ?? assert.fail('the guide has no such script'))
         .replace('sudo runtime/node', `'${process.execPath}'`)
@@ -134,7 +151,7 @@ describe('the producer guide’s script for leaving', () => {
         )
       await promisify(execFile)('sh', ['-c', filledIn])
 
-      assert.equal(await chain.stakingPool.sharesOf(owner), upkeepShares)
+      assert.equal(await chain.stakingPool.sharesOf(owner), upkeepShares + unclaimedShares)
       assert.ok((await chain.provider.getBalance(owner)) > (gasBalance * 99n) / 100n)
     })
   }
