@@ -1,4 +1,5 @@
 import type { BlsSignature, MemberIndex, Milliseconds, Root } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
 import { raceAbort } from '#common/time.ts'
 import { logBug } from '#ethereum/background.ts'
 import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
@@ -26,7 +27,9 @@ type Choice = {
   reconsider: () => void
 }
 
-export type HeadChoicePorts = Pick<StagePorts, 'beacon' | 'signer' | 'partials' | 'view' | 'time' | 'log'>
+export type HeadChoicePorts = Pick<StagePorts, 'beacon' | 'signer' | 'partials' | 'view' | 'time'> & {
+  readonly log: Log
+}
 
 /**
  * Gets a quorum of the cluster to sign the same head block as the validator's sync committee message. It needs no QBFT,
