@@ -43,8 +43,13 @@ export function explainTopUp(
  * Explains a redemption that pays less than the stake, which would otherwise read like a loss.
  * @param fraction The result of `getReturnedFraction`.
  */
-export const explainRedemption = (fraction: number): string =>
-  `So far, ${Math.floor(fraction * 100)}% of the network’s ETH has come back from the validators. bETH that you have already redeemed keeps its share of the rest, so redeem again later. If no operator is running, the validators exit only when someone runs "openpools rescue all".`
+export function explainRedemption(fraction: number): string {
+  const percent = Math.floor(fraction * 100)
+  const progress = `So far, ${percent}% of the network’s ETH has come back from the validators. bETH that you have already redeemed keeps its share of any ETH that arrives later.`
+  // The last percent may never come, because exiting validators can lose a little.
+  if (percent >= 99) return progress
+  return `${progress} If no operator is running, the validators exit only when someone runs "openpools rescue all".`
+}
 
 /** Says why deposits are limited. */
 export const explainDepositLimit = ({ maxLeverage }: Pick<Network, 'maxLeverage'>): string =>

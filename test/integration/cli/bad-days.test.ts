@@ -74,7 +74,7 @@ describe('balance', () => {
 
     const { stdout } = await user.run('balance')
 
-    assert.match(stdout, /So far, 10% of the network’s ETH.*keeps its share of the rest/)
+    assert.match(stdout, /So far, 10% of the network’s ETH.*keeps its share of any ETH that arrives later/)
   })
 })
 
