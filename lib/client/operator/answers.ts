@@ -50,6 +50,7 @@ export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'read
   }
 
   if (problems.some(({ code }) => code === 'STARTING')) return 'Not ready yet'
+  if (problems.some(({ code }) => code === 'PRODUCER_LEFT')) return 'Not ready because the producer has left'
 
   const worst = problems.filter(({ severity }) => severity === problems[0]?.severity)
   const blames = new Set(worst.map(({ blame }) => blame))

@@ -94,6 +94,14 @@ describe('formatSummary', () => {
     assert.match(toText(createStatus([], { findings })), /^A pool has stopped, and the cause may be here or elsewhere/)
   })
 
+  it('does not blame this machine once the producer has left', () => {
+    const findings = [mockFinding({ code: 'PRODUCER_LEFT', blame: 'machine', stops: ['readiness'] })]
+
+    const [firstLine] = formatSummary(createStatus([], { findings, ready: false }))
+
+    assert.equal(firstLine, 'Not ready because the producer has left.')
+  })
+
   for (const [count, headline] of [
     [1, 'Ready, but has not seen pool 2 sign yet.'],
     [3, 'Ready, but has not seen 3 of its pools sign yet.'],
