@@ -34,7 +34,7 @@ function getCachedMovements(network: Network, view: BlockView, { address, shares
   return readCached(network, `${address}/${shares}/${wrapped}`, () => getMovements(network, view, address))
 }
 
-/** The price stops at the wind-down. Without a point there, the last reward would be dated anew in each download. */
+/** The price stops at the wind-down. Without a point there, each download would give the last reward a new date. */
 async function getLastPricePoint(network: Network, view: BlockView, overview: Overview): Promise<PricePoint> {
   const [declared] = await getEventLogs(network, view, { contract: 'windDown', event: 'Declared', indexed: [] })
   if (declared === undefined) throw createMissingLogsError()

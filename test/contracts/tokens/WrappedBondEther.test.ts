@@ -173,7 +173,7 @@ describe('wBondETH', () => {
     assert.equal(await token.previewWithdraw(1n), 1n)
   })
 
-  it('wraps with a permit, though somebody else sent it first; wBondETH has permits of its own', async () => {
+  it('wraps with a permit, even if someone else sent it first, and accepts permits for wBondETH', async () => {
     const { wrapped, stakingPool, alice, bob } = await staked()
     const spender = String(wrapped.target)
     await stakingPool.connect(alice).approve(wrapped, 0n)
