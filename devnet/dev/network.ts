@@ -18,7 +18,7 @@ export const SECONDS_PER_DAY = 86_400
 const SECONDS_PER_YEAR = 365n * BigInt(SECONDS_PER_DAY)
 const SECONDS_PER_EPOCH = 384
 
-/** The days after the first term. They are more than a week, so that the web page can show the APR of the last 7 days. */
+/** The days after the first term. They are more than a week, so that `balance` can show the APR of the last 7 days. */
 const RECENT_DAYS = 8
 const TERM_SECONDS = Number(readParameters('mainnet').term) * SECONDS_PER_EPOCH
 export const TERM_DAYS = Math.round(TERM_SECONDS / SECONDS_PER_DAY)
