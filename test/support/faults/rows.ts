@@ -38,7 +38,8 @@ export const ROWS: Readonly<Record<string, Expectation>> = {
   'client eth_sendRawTransaction': 'noticed',
   'client eth_getTransactionReceipt': 'noticed',
   'client eth_maxPriorityFeePerGas': 'either',
-  'client eth_getBalance': 'harmless',
+  // Upkeep reads the balance before each call, to keep ETH for check-ins. Other operators take the turns that fail.
+  'client eth_getBalance': 'rare',
   'client eth_syncing': 'harmless',
   'client web3_clientVersion': 'harmless',
   'client eth_chainId': 'start',
