@@ -156,12 +156,9 @@ export const FINDINGS = {
     stops: READINESS,
     meaning: 'A producer was registered for this operator after the operator started.',
     advice: 'restart the operator',
-    find: ({ view, peerId, lost, ownProducerIds }) =>
-      peerId !== undefined &&
-      lost.length === 0 &&
-      listOthers({ view, ownProducerIds })
-        .filter((producer) => hasPeerId(producer, peerId))
-        .map(({ id }) => `producer ${id} is registered for this node, but is not running on it`),
+    find: (facts) =>
+      facts.lost.length === 0 &&
+      listUnserved(facts).map(({ id }) => `producer ${id} is registered for this node, but is not running on it`),
   },
   NOT_REGISTERED: {
     title: 'a different peer id is registered',
@@ -185,6 +182,8 @@ export const FINDINGS = {
     find: (facts) =>
       facts.ownProducerIds?.every((id) => facts.view?.head.producers.has(id)) &&
       listServed(facts).length === 0 &&
+      listUnserved(facts).length === 0 &&
+      facts.lost.length === 0 &&
       'the producer has withdrawn its bond and has no seat',
   },
   BEACON_NODE: {
@@ -802,6 +801,10 @@ const listServed = ({ view, ownProducerIds = [] }: Producers): readonly Producer
     const producer = view?.head.producers.get(id)
     return view && producer && needsOperator(view.head, producer) ? producer : []
   })
+
+/** Returns the producers that have registered this node's peer id, but that the operator has not started. */
+const listUnserved = ({ view, ownProducerIds, peerId }: Facts): readonly Producer[] =>
+  peerId === undefined ? [] : listOthers({ view, ownProducerIds }).filter((producer) => hasPeerId(producer, peerId))
 
 /**
  * Sorts the faults of the nodes of one kind by their weight. A fault is `minor` if another node can do the work, which

@@ -223,6 +223,16 @@ describe('listFindings', () => {
     )
   })
 
+  it('does not advise stopping if one producer has left, and another was registered after the start', () => {
+    const view = viewOf([{ ...own, isBondWithdrawn: true }, other, added])
+    assert.deepEqual(findCodes({ view }), ['NOT_SERVED'])
+  })
+
+  it('does not advise stopping if one producer has left, and another has lost its records', () => {
+    const view = viewOf([{ ...own, isBondWithdrawn: true }, other])
+    assert.deepEqual(findCodes({ view, lost: ['run "openpools restore"'] }), ['RECORDS_LOST'])
+  })
+
   for (const [code, { subject }] of Object.entries(FINDINGS)) {
     if (subject !== 'peers') continue
 
