@@ -38,7 +38,7 @@ export const ROWS: Readonly<Record<string, Expectation>> = {
   'client eth_sendRawTransaction': 'noticed',
   'client eth_getTransactionReceipt': 'noticed',
   'client eth_maxPriorityFeePerGas': 'either',
-  // Upkeep reads the balance before each call, to keep ETH for check-ins. Other operators take the turns that fail.
+  // Draws and balance proofs need the balance. Other operators would take those turns, but the matrix has only one.
   'client eth_getBalance': 'rare',
   'client eth_syncing': 'harmless',
   'client web3_clientVersion': 'harmless',
