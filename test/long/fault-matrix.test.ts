@@ -20,6 +20,11 @@ const SLOTS_PER_EPOCH = 4
 const NOTICE_SLOTS = 5 * SLOTS_PER_EPOCH
 /** A request takes up to 15 seconds to time out, which is hardly more than a slot on mainnet. */
 const TIMEOUT_SLOTS = Math.ceil(15 / SLOT_SECONDS)
+/**
+ * A stalled download of a snapshot's state is given up after four minutes, and the proof for a rotation waits behind it.
+ * That is less than an epoch on mainnet.
+ */
+const STALLED_STATE_SLOTS = Math.ceil(240 / SLOT_SECONDS)
 /** More than a term and its rotation. */
 const MAX_WAIT_SLOTS = 100
 /** One row of each group is injected at a time. */
@@ -115,9 +120,10 @@ async function tryRow(lane: Lane, kind: string, slotsUntilHit = MAX_WAIT_SLOTS):
       await within(lane, MAX_WAIT_SLOTS, async () => (await findNaming()) !== undefined || hasStarted())
 
       const listStuck = await watchWork(lane)
+      const isStateStalled = mode === 'hangs' && kind === 'beacon getStateV2'
       const isFine = await within(
         lane,
-        MAX_WAIT_SLOTS,
+        MAX_WAIT_SLOTS + (isStateStalled ? STALLED_STATE_SLOTS : 0),
         async () => (await findNaming()) !== undefined || (await listStuck()).length === 0,
       )
       return { isNoticed: isFine, text: isFine ? ((await findNaming()) ?? 'the work succeeds') : said.join('\n') }
