@@ -12,9 +12,16 @@ import { OpenPoolsError } from '#common/errors.ts'
  * - NOTHING_TO_CLAIM: no request is paid yet
  * - WOUND_DOWN: the network has ended, so only the whole stake can be taken out: run "openpools rescue all"
  * - NO_ACCOUNT: the command needs an address or a key file
+ * - NO_PRICE_HISTORY: nothing was staked, because the node did not return the price history that the warnings need
  */
 export class StakerError extends OpenPoolsError<
-  'REFUSED' | 'NO_NETWORK' | 'INSUFFICIENT_BALANCE' | 'NOTHING_TO_CLAIM' | 'WOUND_DOWN' | 'NO_ACCOUNT'
+  | 'REFUSED'
+  | 'NO_NETWORK'
+  | 'INSUFFICIENT_BALANCE'
+  | 'NOTHING_TO_CLAIM'
+  | 'WOUND_DOWN'
+  | 'NO_ACCOUNT'
+  | 'NO_PRICE_HISTORY'
 > {}
 
 /** A staker's account in a network. */
