@@ -41,6 +41,7 @@ groups:
         expr: >-
           sum by (instance) (increase(openpools_duties_on_chain_total{included="no"}[1h]))
           / sum by (instance) (increase(openpools_duties_on_chain_total[1h])) > 0.1
+          and sum by (instance) (increase(openpools_duties_on_chain_total{included="no"}[1h])) >= 3
           unless on (instance)
           max_over_time(ALERTS{alertname=~"OpenPoolsNotReady|OpenPoolsPoolStopped",alertstate="firing"}[1h])
         for: 10m

@@ -43,6 +43,8 @@ const HELD_BACK_MS = 5.5 * HOUR_MS
 /** A late block can make nodes disagree for a single epoch, so a split takes two epochs within this time. */
 const CHAIN_SPLIT_MS = 20 * MINUTE_MS
 const MAX_MISSED_FRACTION = 0.1
+/** One seat attests about nine times an hour, so a single miss already exceeds that fraction. */
+const MIN_MISSED_DUTIES = 3
 
 const namePools = (poolIds: readonly number[]): string => formatIds('pool', poolIds, MAX_LISTED)
 const describeSlashed = (poolIds: readonly number[]): string =>
@@ -173,7 +175,8 @@ export function findChainSplit({ incidents, now }: NewsFacts): Case | false {
 }
 
 export function findMissedDuties({ incidents }: NewsFacts): Case | undefined {
-  const isPoor = ({ included, missed }: Inclusion): boolean => missed > MAX_MISSED_FRACTION * (included + missed)
+  const isPoor = ({ included, missed }: Inclusion): boolean =>
+    missed >= MIN_MISSED_DUTIES && missed > MAX_MISSED_FRACTION * (included + missed)
   if (!incidents?.inclusion.every(isPoor)) return undefined
 
   const [{ included, missed }] = incidents.inclusion

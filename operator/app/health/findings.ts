@@ -461,7 +461,7 @@ export const FINDINGS = {
     blame: 'unknown',
     subject: 'cluster',
     stops: NOTHING,
-    meaning: 'More than 10% of the last hour’s duties are not on chain.',
+    meaning: 'More than 10% of the last hour’s duties, and at least three, are not on chain.',
     advice: 'see the missed duties in "openpools status --verbose". This warning clears automatically',
     find: findMissedDuties,
   },

@@ -68,6 +68,21 @@ tests:
           - { labels: '{alertname="OpenPoolsPoolStopped",instance="a"}', value: 1 }
           - { labels: '{alertname="OpenPoolsPoolStopped",instance="b"}', value: 1 }
           - { labels: '{alertname="OpenPoolsDutiesMissed",instance="c"}', value: 1 }
+  - name: with one seat each, a misses two attestations and b three, while c misses three of many
+    interval: 1m
+    input_series:
+      - { series: 'openpools_ready{instance="a"}', values: 1x60 }
+      - { series: 'openpools_duties_on_chain_total{instance="a",included="no"}', values: 5x10 6x10 7x38 }
+      - { series: 'openpools_duties_on_chain_total{instance="a",included="yes"}', values: 0+0.1x60 }
+      - { series: 'openpools_duties_on_chain_total{instance="b",included="no"}', values: 0x10 1x10 2x10 3x27 }
+      - { series: 'openpools_duties_on_chain_total{instance="b",included="yes"}', values: 0+0.1x60 }
+      - { series: 'openpools_duties_on_chain_total{instance="c",included="no"}', values: 0x10 1x10 2x10 3x27 }
+      - { series: 'openpools_duties_on_chain_total{instance="c",included="yes"}', values: 0+2x60 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="OpenPoolsDutiesMissed",instance="b"}', value: 1 }
   - name: producer 1 is charged while it is off, 2 was charged long ago
     interval: 5m
     input_series:

@@ -76,6 +76,8 @@ const withBondLoss = (kind: 'penalty' | 'shared', agoMs = 0) => ({
 })
 const allIncluded = { included: 10, missed: 0 }
 const twoMissed = { included: 8, missed: 2 }
+const threeMissed = { included: 7, missed: 3 }
+const tenthMissed = { included: 27, missed: 3 }
 const withIncidents = (change: DeepPartial<Facts['incidents']>) => ({
   incidents: { chainSplitsAt: [], inclusion: [allIncluded, allIncluded], ...change },
 })
@@ -164,7 +166,7 @@ const CASES: Readonly<
   BOND_SHARED_LOSS: [withBondLoss('shared'), /producer 1 lost 0\.1 ETH/, 'others'],
   POSSIBLE_DOUBLE_VOTE: [withIncidents({ doubleVoteAt: NOW - DAY_MS }), /double vote/, 'others'],
   CHAIN_SPLIT: [withIncidents({ chainSplitsAt: [NOW - 3 * EPOCH_MS, NOW] }), /in 2 recent epochs/, 'others'],
-  DUTIES_MISSED: [withIncidents({ inclusion: [twoMissed, twoMissed] }), /: 2 of the last hour’s 10 /, 'others'],
+  DUTIES_MISSED: [withIncidents({ inclusion: [threeMissed, threeMissed] }), /: 3 of the last hour’s 10 /, 'others'],
   CHECK_IN_OLD: [withCheckIn(10 * DAY_MS), /producer 1 last checked in 10 days ago.* 1970-01-19/, 'others'],
   GAS_HELD_BACK: [withHeldBack(5.5 * HOUR_MS), /draw: too dear$/, 'others'],
   NO_QUORUM: [withCluster('no quorum'), /^pool 1 .*producers 2, 3, 4, 5, 6, 7 /, 'others'],
@@ -372,7 +374,9 @@ describe('bad news', () => {
     'a shared loss from more than three days ago': withBondLoss('shared', 3 * DAY_MS + 1),
     'a suspected double vote from more than a day ago': withIncidents({ doubleVoteAt: NOW - DAY_MS - 1 }),
     'a chain split in a single recent epoch': withIncidents({ chainSplitsAt: [NOW - HOUR_MS, NOW] }),
-    'duties that were missed only in the last five minutes': withIncidents({ inclusion: [twoMissed, allIncluded] }),
+    'duties that were missed only in the last five minutes': withIncidents({ inclusion: [threeMissed, allIncluded] }),
+    'two missed duties out of ten': withIncidents({ inclusion: [twoMissed, twoMissed] }),
+    'three missed duties out of thirty': withIncidents({ inclusion: [tenthMissed, tenthMissed] }),
     'a check-in from nine days ago': withCheckIn(9 * DAY_MS),
     'calls that were held back for five hours': withHeldBack(5 * HOUR_MS),
     'a new operator that has not checked in yet': { ...withCheckIn(undefined), runningMs: 60_000 },
