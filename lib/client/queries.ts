@@ -42,6 +42,8 @@ export type Overview = {
   readonly payableUntil: number
   /** Whether a mass slashing is waiting for its penalties. Meanwhile deposits and payments are paused. */
   readonly isSlashingPaused: boolean
+  /** Whether a pool was reported as slashed after the last proven snapshot, so that the price does not show it yet. */
+  readonly hasUnprovenSlashing: boolean
 }
 
 /**
@@ -65,6 +67,7 @@ export async function getOverview(network: Network, view: BlockView): Promise<Ov
     isWoundDown,
     isSlashingPaused,
     lastProvenSnapshotId,
+    lastSlashingSerial,
     payableUntil,
     totalBondShares,
     anchor,
@@ -80,6 +83,7 @@ export async function getOverview(network: Network, view: BlockView): Promise<Ov
     read('stakingPool', 'isWoundDown'),
     read('stakingPool', 'isSlashingPaused'),
     read('accounting', 'lastProvenSnapshotId'),
+    read('pools', 'lastSlashingSerial'),
     read('accounting', 'payableUntil'),
     read('producers', 'totalBondShares'),
     readEpochAnchor(network, view),
@@ -105,6 +109,7 @@ export async function getOverview(network: Network, view: BlockView): Promise<Ov
     lastRequestId,
     payableUntil: Number(payableUntil),
     isSlashingPaused,
+    hasUnprovenSlashing: lastSlashingSerial !== 0n && lastSlashingSerial >= lastProvenSnapshotId,
   }
 }
 

@@ -9,7 +9,7 @@ import type { Overview } from './queries.ts'
 
 export type WarningFacts = {
   readonly network: Pick<Network, 'balanceProofInterval'>
-  readonly overview: Pick<Overview, 'time' | 'isWoundDown' | 'isSlashingPaused' | 'isStale'>
+  readonly overview: Pick<Overview, 'time' | 'isWoundDown' | 'isSlashingPaused' | 'hasUnprovenSlashing' | 'isStale'>
   /** The result of `getPriceHistory`. */
   readonly history: readonly PricePoint[]
 }
@@ -26,6 +26,13 @@ export const WARNINGS = {
   SLASHING_PAUSE: ({ overview }) =>
     overview.isSlashingPaused &&
     `${SLASHING_PAUSE_NOTICE} Balances may still fall. In the meantime, no one can stake, no withdrawal is paid, and no bond can be withdrawn.`,
+
+  // Only a balance proof starts the pause, and expensive gas can delay that proof for days.
+  UNPROVEN_SLASHING: ({ overview }) =>
+    overview.hasUnprovenSlashing &&
+    !overview.isSlashingPaused &&
+    !overview.isWoundDown &&
+    'A pool was slashed, and no balance proof has covered that yet. The price of bETH may fall, although the producers’ bonds pay first.',
 
   RECENT_LOSS({ overview, history }) {
     const loss = findLatestLoss(history)

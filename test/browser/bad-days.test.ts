@@ -28,7 +28,7 @@ import { listCommands } from '#test/support/commands.ts'
 import { createGasFunds } from '#test/support/gas-funds.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { bookLargeLoss, slash, startPause, windDown } from '#test/support/network/bad-days.ts'
+import { bookLargeLoss, reportSlashing, slash, startPause, windDown } from '#test/support/network/bad-days.ts'
 import { SMALL } from '#test/support/network/network.ts'
 import { memoryStore } from '#test/support/operator/pay.ts'
 
@@ -47,6 +47,12 @@ const chain = await serveNetwork({ parameters: SMALL })
 
 const STATES: Readonly<Record<string, BadState>> = {
   'a healthy network': { enter: async () => {}, warning: undefined, member: [], bystander: [] },
+  'a slashing that no proof has covered': {
+    enter: () => reportSlashing(chain, 1),
+    warning: 'UNPROVEN_SLASHING',
+    member: ['POOL_SLASHED', 'BOND_PENALIZED'],
+    bystander: ['OTHER_POOL_SLASHED'],
+  },
   'a slashed pool whose loss the bonds cover': {
     enter: () => slash(chain, 1),
     warning: undefined,

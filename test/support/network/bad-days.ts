@@ -6,10 +6,15 @@ import type { Network } from './network.ts'
 /** So much of the chain's stake is slashed too that the pool loses 15% of its balance. */
 const SLASHED_FRACTION = 0.05
 
-/** Slashes a pool, reports it, and proves the balances. */
-export async function slash(net: Network, poolId: number): Promise<void> {
+/** Slashes a pool, and reports it. */
+export async function reportSlashing(net: Network, poolId: number): Promise<void> {
   await slashPools(net, [poolId])
   await net.report(poolId)
+}
+
+/** Slashes a pool, reports it, and proves the balances. */
+export async function slash(net: Network, poolId: number): Promise<void> {
+  await reportSlashing(net, poolId)
   await net.proveBalances()
 }
 

@@ -16,7 +16,14 @@ function createHistory(rates: readonly number[]): readonly PricePoint[] {
 }
 
 function findWarning(code: WarningCode, rates: readonly number[], change: Partial<WarningFacts['overview']> = {}) {
-  const overview = { time: rates.length * DAY, isWoundDown: false, isSlashingPaused: false, isStale: false, ...change }
+  const overview = {
+    time: rates.length * DAY,
+    isWoundDown: false,
+    isSlashingPaused: false,
+    hasUnprovenSlashing: false,
+    isStale: false,
+    ...change,
+  }
   const warnings = listWarnings({ network: { balanceProofInterval: DAY }, overview, history: createHistory(rates) })
   return warnings.find((warning) => warning.code === code)?.text
 }
@@ -36,6 +43,22 @@ describe('the warning about a stale price', () => {
 
   it('is absent after the wind-down', () => {
     assert.equal(findWarning('STALE_PRICE', [], { isStale: true, isWoundDown: true }), undefined)
+  })
+})
+
+describe('the warning about an unproven slashing', () => {
+  const slashed = { hasUnprovenSlashing: true }
+
+  it('says that the price may fall, and that the bonds pay first', () => {
+    assert.match(findWarning('UNPROVEN_SLASHING', [], slashed) ?? '', /may fall.*bonds pay first/)
+  })
+
+  it('gives way to a slashing pause', () => {
+    assert.equal(findWarning('UNPROVEN_SLASHING', [], { ...slashed, isSlashingPaused: true }), undefined)
+  })
+
+  it('gives way to a wind-down', () => {
+    assert.equal(findWarning('UNPROVEN_SLASHING', [], { ...slashed, isWoundDown: true }), undefined)
   })
 })
 
