@@ -20,3 +20,15 @@ export function getPeriodSeconds(
 ): number {
   return contracts.parameters[name] * contracts.chain.slotsPerEpoch * contracts.chain.secondsPerSlot
 }
+
+/** Returns the age of the last balance proof, in seconds, at which operators send the next one even without pay. */
+export function getMaxProofAge(
+  context: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> },
+  isSlashingPaused: boolean,
+): number {
+  // During a slashing pause no request is paid, so proofs only have to keep the price from becoming stale.
+  return Math.min(
+    getPeriodSeconds(context, 'staleAfter') / 2,
+    isSlashingPaused ? Infinity : 2 * getPeriodSeconds(context, 'balanceProofInterval'),
+  )
+}

@@ -17,9 +17,11 @@ type Situation = Partial<ProofPlan> & {
   /** The key's balance, and what it has spent today. By default 0.1 ETH and nothing. */
   readonly eth?: string
   readonly spentEth?: string
+  /** The key's balance before it paid for any of this proof. By default `eth`. */
+  readonly initialEth?: string
 }
 
-function judge({ gwei, eth = '0.1', spentEth = '0', ...changes }: Situation): boolean {
+function judge({ gwei, eth = '0.1', spentEth = '0', initialEth = eth, ...changes }: Situation): boolean {
   const plan: ProofPlan = {
     unprovenPools: changes.pools,
     stateSlot: undefined,
@@ -32,7 +34,8 @@ function judge({ gwei, eth = '0.1', spentEth = '0', ...changes }: Situation): bo
     ...changes,
   }
   const baseFee = BigInt(gwei * 1e9)
-  return isWorthPaying(plan, createGasFunds({ balance: parseEther(eth), spent: parseEther(spentEth), baseFee }))
+  const funds = createGasFunds({ balance: parseEther(eth), spent: parseEther(spentEth), baseFee })
+  return isWorthPaying(plan, funds, { ...funds, balance: parseEther(initialEth) })
 }
 
 const startsPause = { needsSlashings: true, changesPause: true }
@@ -51,6 +54,15 @@ describe('isWorthPaying', () => {
       pools: 100,
       unprovenPools: 10,
       gwei: 16,
+      ...startsPause,
+      ...begun,
+    },
+    'the next batch from a key that could afford the slashings before it paid for earlier batches': {
+      pools: 1_250,
+      unprovenPools: 1_000,
+      gwei: 8,
+      eth: '0.06',
+      initialEth: '0.1',
       ...startsPause,
       ...begun,
     },

@@ -154,6 +154,8 @@ export class UpkeepFixture {
   readonly due = new Map<string, (call: Call) => void>()
   network: NetworkState
   validators: readonly ValidatorInfo[] = []
+  /** If set, the beacon node fails every request for validators with this error. */
+  validatorsFailure: Error | undefined
   epoch = 1_001 as Epoch
   isStateGone = false
   /** Beacon nodes have dropped the states of snapshots before this time (seconds). */
@@ -294,7 +296,7 @@ export class UpkeepFixture {
         spec: { slotsPerEpoch: SLOTS_PER_EPOCH, genesisTimeMs: 0, slotDurationMs: 12_000 },
         getHeader: async () => ({ slot: slot(), parentRoot: 'parent' }),
         getFinality: () => this.getFinality(),
-        getValidators: async () => this.validators,
+        getValidators: async () => (this.validatorsFailure ? Promise.reject(this.validatorsFailure) : this.validators),
       }),
       proofs: {
         prove: async (call) => {
