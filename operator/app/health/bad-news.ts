@@ -132,7 +132,7 @@ function adviseOnGas({ balance, maxGasPrice, dailyGasBudget }: GasNeeds): string
     maxGasPrice && `raise --max-gas-price to at least ${formatGwei(maxGasPrice)}`,
     dailyGasBudget && `raise --daily-gas-budget to at least ${formatEth(dailyGasBudget)}`,
   ].filter(Boolean)
-  return `this operator cannot afford a proof at the current gas price: ${steps.join(', and ')}. Or send a proof yourself with "openpools prove-balances"`
+  return `send a proof yourself with "openpools prove-balances". This operator cannot afford one at the current gas price. To let it pay in its next turn, which can be days away, ${steps.join(', and ')}`
 }
 
 export function findOldCheckIns({ view, ownProducerIds = [], checkInValidityMs, runningMs, now }: NewsFacts) {

@@ -109,6 +109,8 @@ const NODE_LABELS = { beacon: 'the beacon node', execution: 'the execution clien
 const KINDS = ['beacon', 'execution'] as const
 const TELL_MEMBERS = 'keep this operator running, and contact the missing producers if you know them'
 const SEE_LOG = 'fix the reported cause. The operator and signer logs have the details'
+const PROVE_AFTER_SLASHING =
+  'If the staking page warns that no balance proof has covered the slashing, send one with "openpools prove-balances"'
 
 const seeRunbook = (section: string): string => `See "${section}" in docs/runbooks.md`
 
@@ -300,7 +302,7 @@ export const FINDINGS = {
     stops: NOTHING,
     isLogged: true,
     meaning: 'Ethereum has slashed the validator of one of this operator’s pools. This clears when the pool closes.',
-    advice: `keep this operator running, and make sure that no copy of it runs. ${seeRunbook('A pool was slashed')}`,
+    advice: `keep this operator running, and make sure that no copy of it runs. ${PROVE_AFTER_SLASHING}. ${seeRunbook('A pool was slashed')}`,
     find: findOwnSlashings,
   },
   SLASHING_PAUSE: {
@@ -311,7 +313,7 @@ export const FINDINGS = {
     isLogged: true,
     meaning: 'Slashed pools may lose more than all bonds cover. Meanwhile, no bond can be topped up or withdrawn.',
     advice:
-      'keep this operator running, with enough ETH for gas. If balance proofs stop and the network winds down during the pause, all bonds are burned',
+      'keep this operator running, with enough ETH for gas. If balance proofs stop, send one with "openpools prove-balances": a wind-down during the pause burns all bonds',
     find: ({ condition }) =>
       condition?.isSlashingPaused && 'slashed pools may lose more ETH than all bonds cover, so your bond is at risk',
   },
@@ -321,7 +323,8 @@ export const FINDINGS = {
     subject: 'network',
     stops: NOTHING,
     isLogged: true,
-    meaning: 'No balance proof has been completed for three days. Withdrawals wait, and a wind-down comes closer.',
+    meaning:
+      'No balance proof has been completed for three days, or four during a slashing pause. Withdrawals wait, and a wind-down comes closer.',
     advice: 'send a proof yourself with "openpools prove-balances"',
     find: findLateProof,
   },
@@ -353,7 +356,7 @@ export const FINDINGS = {
     stops: NOTHING,
     isLogged: true,
     meaning: 'A pool in which this operator has no seat was slashed. This clears with Ethereum’s second penalty.',
-    advice: 'keep this operator running, and watch for a new release: the cause may be a bug that all operators share',
+    advice: `keep this operator running, and watch for a new release: the cause may be a bug that all operators share. ${PROVE_AFTER_SLASHING}`,
     find: findOtherSlashings,
   },
   POSSIBLE_DOUBLE_VOTE: {

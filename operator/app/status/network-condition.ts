@@ -5,7 +5,7 @@ import { readPackedPools } from '#contracts/packed-pools.ts'
 import type { Contracts, GasFunds } from '#contracts/ports.ts'
 import { getEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
 import { ChainError } from '#rpc/errors.ts'
-import { getPeriodSeconds } from '#upkeep/state/periods.ts'
+import { getMaxProofAge, getPeriodSeconds } from '#upkeep/state/periods.ts'
 import { findGasNeeds, type GasNeeds } from '#upkeep/tasks/gas-needs.ts'
 import { isLivePool } from '#upkeep/tasks/pools.ts'
 import { getProofUrgency } from '#upkeep/tasks/proof-gas.ts'
@@ -28,7 +28,7 @@ type LateProof = {
   /** Both times are Unix milliseconds. */
   readonly lastProofAt: number
   readonly windDownFrom: number
-  /** Set if this operator cannot afford to start a proof. */
+  /** Set if this operator cannot afford to start a proof, and a moderate top-up or higher limits would help. */
   readonly gasNeeds?: GasNeeds | undefined
 }
 
@@ -39,8 +39,10 @@ type Sources = {
   readonly getGasFunds: () => Promise<GasFunds>
 }
 
-/** On mainnet, operators send a balance proof every second day at the latest. */
+/** On mainnet, operators send a balance proof every second day at the latest, except during a slashing pause. */
 const LATE_PROOF_SECONDS = 3 * 86_400
+/** A proof that is due may wait seven hours for a long shot, so it is never late before this much time has passed. */
+const GRACE_SECONDS = 12 * 3_600
 /** Slashings between two snapshots share a serial number, so the pools are reread while a penalty is pending. */
 const REREAD_POOLS_MS = 10 * 60_000
 
@@ -52,12 +54,13 @@ export function createConditionReader(sources: Sources): () => Promise<NetworkCo
 
   return async () => {
     const isWoundDown = await contracts.read({ contract: 'stakingPool', method: 'isWoundDown', args: [] })
+    const isSlashingPaused = await contracts.read({ contract: 'stakingPool', method: 'isSlashingPaused', args: [] })
     const slashedPools = await readSlashedPools()
-    const late = isWoundDown ? undefined : await readLateProof(sources)
+    const late = isWoundDown ? undefined : await readLateProof(sources, isSlashingPaused)
     return {
       isWoundDown,
       areBondsBurned: isWoundDown && (await hasLastProofPaused(contracts)),
-      isSlashingPaused: await contracts.read({ contract: 'stakingPool', method: 'isSlashingPaused', args: [] }),
+      isSlashingPaused,
       hasLaunched: (await contracts.read({ contract: 'pools', method: 'firstDepositAt', args: [] })) > 0n,
       slashedPools,
       lateProof: late && {
@@ -79,9 +82,10 @@ function ignoreNodeFailure(error: unknown): undefined {
   if (!(error instanceof ChainError)) throw error
 }
 
-async function readLateProof({ contracts, clock }: Sources): Promise<LateProof | undefined> {
+async function readLateProof({ contracts, clock }: Sources, isSlashingPaused: boolean): Promise<LateProof | undefined> {
   const lastProofAt = Number(await contracts.read({ contract: 'stakingPool', method: 'lastProofAt', args: [] })) * 1_000
-  const maxAgeMs = Math.min(LATE_PROOF_SECONDS, getPeriodSeconds({ contracts }, 'staleAfter')) * 1_000
+  const lateAfter = Math.max(LATE_PROOF_SECONDS, getMaxProofAge({ contracts }, isSlashingPaused) + GRACE_SECONDS)
+  const maxAgeMs = Math.min(lateAfter, getPeriodSeconds({ contracts }, 'staleAfter')) * 1_000
   if (clock.now() - lastProofAt <= maxAgeMs) return undefined
 
   const windDownFrom = await contracts.read({ contract: 'windDown', method: 'declarableFrom', args: [] })
@@ -89,8 +93,8 @@ async function readLateProof({ contracts, clock }: Sources): Promise<LateProof |
 }
 
 /**
- * Returns a function that reads what this operator lacks to start the late proof in its own turn. Predicting the
- * slashing pause takes a beacon state, so it counts `proveSlashings` whenever a slashed pool awaits its penalty.
+ * Returns a function that reads what this operator lacks to send the late proof in its own turn. It has no beacon
+ * node to ask for balances, so it counts `proveSlashings` whenever a slashed pool awaits its penalty.
  */
 function createGasNeedsReader({ contracts, spec: { slotsPerEpoch }, clock, getGasFunds }: Sources) {
   let known = { pools: 0, readAt: Number.NEGATIVE_INFINITY }

@@ -393,13 +393,16 @@ describe('bad news', () => {
     assert.deepEqual(findCodes(withCheckIn(undefined)), ['CHECK_IN_OLD'])
   })
 
-  it('names the ETH and the limit that this operator needs for a late proof', () => {
+  it('advises prove-balances for a late proof first, and then names the ETH and the limit that this operator needs', () => {
     const gasNeeds = { balance: 4n * 10n ** 17n, maxGasPrice: 57n * 10n ** 9n }
 
     const [finding] = find(withCondition({ lateProof: { ...lateProof, gasNeeds } }))
 
-    assert.match(String(finding?.advice), /at least 0\.4 ETH.*--max-gas-price to at least 57 gwei.*prove-balances/)
+    assert.match(String(finding?.advice), /prove-balances.*at least 0\.4 ETH.*--max-gas-price to at least 57 gwei/)
   })
+
+  for (const [code, { advice }] of Object.entries(FINDINGS).filter(([name]) => /SLASHED|SLASHING_PAUSE/.test(name)))
+    it(`mentions prove-balances in the advice of ${code}`, () => assert.match(advice, /"openpools prove-balances"/))
 
   it('includes a late proof from the moment that an operator starts', () => {
     assert.deepEqual(findCodes({ ...withCondition({ lateProof }), runningMs: 0 }), ['BALANCE_PROOF_LATE'])
