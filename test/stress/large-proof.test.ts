@@ -98,7 +98,8 @@ describe('A balance proof, while beacon nodes prune each state that is final,', 
   })
 
   it('is given up when the price doubles and it can no longer complete', async () => {
-    const options = { pools: 1_250, seed: 1, gasPrice: 16n * GWEI, doublesAfter: 8, maxBlocks: 200 }
+    const priceChange = { afterBlocks: 8, gasPrice: 32n * GWEI }
+    const options = { pools: 1_250, seed: 1, gasPrice: 16n * GWEI, priceChange, maxBlocks: 200 }
 
     const { cost } = await simulateLargeProof(options)
 
