@@ -1,6 +1,6 @@
-import { rmSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
-import { relative } from 'node:path'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
 import { Option } from 'commander'
 import { LINT_STEPS } from './lint/steps.ts'
 import { ToolCommand } from './support/flags.ts'
@@ -134,6 +134,7 @@ async function runFiles(files: readonly string[]): Promise<void> {
   }
 
   if (options.suite === 'long') {
+    discardBuiltBindings()
     // Most long tests run a chain in real time, so each gets the whole machine. Some need the compiler's artifacts.
     steps.push(COMPILE, createNodeStep('long tests', nodeFiles, 1, [...grep, '--no-timeout']))
   } else if (nodeFiles.length > 0) {
@@ -141,6 +142,13 @@ async function runFiles(files: readonly string[]): Promise<void> {
   }
 
   await runAll(steps)
+}
+
+/** Every build rewrites the bindings, so send them to a folder of this run: other tests may be importing the real ones. */
+function discardBuiltBindings(): void {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-bindings-'))
+  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+  process.env.BINDINGS_FOLDER = folder
 }
 
 /** Returns the step that runs files of node:test, `concurrency` of them at a time. */
