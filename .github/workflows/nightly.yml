@@ -26,9 +26,13 @@ jobs:
       - run: npm audit --omit=dev
 
   long-tests:
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [long-1, long-2, long-3, long-4]
     uses: ./.github/workflows/step.yml
     with:
-      step: long
+      step: ${{ matrix.step }}
       timeout-minutes: 360
 
   clients:

@@ -10,7 +10,7 @@ on:
         required: true
       timeout-minutes:
         type: number
-        default: 45
+        default: 90
 
 permissions:
   contents: read
