@@ -7,6 +7,7 @@ import { findNpm, getNpmCache, getRedisImageSystem, getSlimImageSystem } from '.
 import { type Guest, HOME } from './guest.ts'
 import { readGuide } from './guide.ts'
 import { run } from './host.ts'
+import { checkEmptiesKey } from './leave.ts'
 import type { Context, Part } from './part.ts'
 import type { Answer } from './terminal.ts'
 import { createAnswers, fetchStatus, STATUS_PORT } from './user.ts'
@@ -149,6 +150,18 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
     await network.waitForAttestation()
     assert.equal(await fetchStatus(guest, active.port), undefined)
     assert.equal((await fetchStatus(guest, standby.port))?.state, 'running')
+  })
+
+  await step('stop the operator, and empty its key', async () => {
+    const { operator } = (await fetchStatus(guest, standby.port)) ?? assert.fail('the operator is not running')
+    // The guide for the standby says to add its name.
+    await type([`${guide.composeStop} openpools-standby`])
+    for (const { port } of OPERATORS) assert.equal(await fetchStatus(guest, port), undefined)
+
+    await checkEmptiesKey(network, { operator, script: guide.composeEmptyKey, type: (script) => type([script]) })
+
+    const keyFiles = await guest.exec('find / /tmp -xdev -name operator-key.json')
+    assert.match(keyFiles, /^\S+_openpools-keys\/_data\/signer\/operator-key\.json$/, 'only the volume has the key')
   })
 }
 

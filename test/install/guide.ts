@@ -38,6 +38,7 @@ function readInlineCode(file: string, heading: string, start: string): string {
  */
 export function readGuide() {
   const { setUp } = readBlocks(PRODUCERS, 'Set up', ['setUp'])
+  const { emptyKey, composeLines } = readBlocks(PRODUCERS, 'Leave', ['emptyKey', 'composeLines'])
   return {
     // The guide says to use `install` instead of `run`.
     setUp: setUp.replace(/\nopenpools run$/, ''),
@@ -48,5 +49,10 @@ export function readGuide() {
     composeSetting: readInlineCode(PRODUCERS, 'With Docker', 'CUSTOM_FILES='),
     composeStatus: readInlineCode(PRODUCERS, 'With Docker', 'docker compose run --rm openpools-cli status'),
     doctor: readInlineCode(PRODUCERS, 'Install and update', 'sudo openpools doctor'),
+    stop: readInlineCode(PRODUCERS, 'Leave', 'sudo systemctl'),
+    composeStop: readInlineCode(PRODUCERS, 'With Docker', 'docker compose stop'),
+    emptyKey,
+    // The guide says to replace the script's first two lines.
+    composeEmptyKey: [composeLines, ...emptyKey.split('\n').slice(2)].join('\n'),
   }
 }

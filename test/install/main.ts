@@ -25,8 +25,8 @@ const program = new ToolCommand(NAME)
     'after',
     `
 Parts:
-  systemd  from the release archive: install, attest, reboot, update, lose the disk, restore, attest
-  compose  build the image, attest, lose the active process, attest with the standby`,
+  systemd  from the release archive: install, attest, reboot, update, lose the disk, restore, attest, empty the key
+  compose  build the image, attest, lose the active process, attest with the standby, empty the key`,
   )
   .parse()
 const { slotSeconds, hold } = program.opts<{ slotSeconds: number; hold: boolean }>()

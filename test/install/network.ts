@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { JsonRpcProvider, type TransactionRequest } from 'ethers'
 import { type Endpoints, startOperator } from '#devnet/scenario/operators.ts'
 import { type Account, createAccount, deriveWallet } from '#devnet/scenario/wallets.ts'
-import { RunningCluster } from '../support/processes/running-cluster.ts'
+import { RunningCluster, STAKER_INDEX } from '../support/processes/running-cluster.ts'
 import { LAN_HOST } from './guest.ts'
 
 /** The index of the guest's owner in the chain's mnemonic. */
@@ -16,6 +16,8 @@ export type Network = Endpoints & {
   readonly owner: Account
   /** Sends a transaction as the owner's wallet does, and waits for its block. */
   readonly sendAsOwner: (transaction: TransactionRequest) => Promise<void>
+  /** Does the same for the staker, who holds bETH. */
+  readonly sendAsStaker: (transaction: TransactionRequest) => Promise<void>
   /** Waits until the pool is active. Then stops a member, so that no duty is done without the guest's signature. */
   readonly waitForActivation: () => Promise<void>
   /** Waits until a block includes an attestation of the pool for a slot that has not begun yet. */
@@ -63,16 +65,18 @@ export async function startNetwork(slotSeconds: number): Promise<Network> {
     }
   }
 
+  async function send(accountIndex: number, transaction: TransactionRequest): Promise<void> {
+    const provider = new JsonRpcProvider(endpoints.executionUrl, undefined, { cacheTimeout: -1 })
+    const sent = await deriveWallet(mnemonic, accountIndex).connect(provider).sendTransaction(transaction)
+    await sent.wait()
+    provider.destroy()
+  }
+
   return {
     ...endpoints,
     owner: await createAccount({ name: 'owner', mnemonic, index: OWNER_INDEX, dataDir: cluster.folder }),
-
-    async sendAsOwner(transaction) {
-      const provider = new JsonRpcProvider(endpoints.executionUrl, undefined, { cacheTimeout: -1 })
-      const sent = await deriveWallet(mnemonic, OWNER_INDEX).connect(provider).sendTransaction(transaction)
-      await sent.wait()
-      provider.destroy()
-    },
+    sendAsOwner: (transaction) => send(OWNER_INDEX, transaction),
+    sendAsStaker: (transaction) => send(STAKER_INDEX, transaction),
 
     async waitForActivation() {
       await waitAtMost(MAX_ACTIVATION_SLOTS, 'the pool is active', active)

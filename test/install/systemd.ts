@@ -5,6 +5,7 @@ import { findTar, pack } from '#tools/release/archive.ts'
 import { BACKUP_DIR, type Guest, USER } from './guest.ts'
 import { readGuide } from './guide.ts'
 import { run } from './host.ts'
+import { checkEmptiesKey } from './leave.ts'
 import type { Context, Part } from './part.ts'
 import { createAnswers, fetchStatus } from './user.ts'
 
@@ -82,6 +83,17 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
   await step('doctor finds the installation', async () => {
     // Its status depends on this machine's memory, disk and load.
     assert.match(await guest.type(`${guide.doctor} || true`), /is running with its signer/)
+  })
+
+  await step('stop the operator for good, and empty its key', async () => {
+    const { operator } = (await fetchStatus(guest)) ?? assert.fail('the operator is not running')
+    await guest.type(guide.stop)
+    await checkEmptiesKey(network, { operator, script: guide.emptyKey, type: (script) => guest.type(script) })
+
+    for (const unit of ['openpools', 'openpools-signer']) {
+      assert.equal(await guest.exec(`systemctl is-active ${unit} || true`), 'inactive', unit)
+      assert.equal(await guest.exec(`systemctl is-enabled ${unit} || true`), 'disabled', unit)
+    }
   })
 }
 

@@ -34,6 +34,8 @@ const LONG_EPOCHS = 10_000n
 const PRODUCERS = [1, 1, 1, 1]
 /** Attestations on chain that show that duties go on. */
 const ENOUGH = 3
+/** The index of the staker in the chain's mnemonic. */
+export const STAKER_INDEX = 20
 
 type Clients = Pick<Endpoints, 'executionUrl' | 'beaconUrl'>
 type Options = {
@@ -218,7 +220,7 @@ export class RunningCluster {
     await Promise.all(operators.map((operator) => registerOperator(operator, network, processes)))
     operators.sort((a, b) => a.producerId - b.producerId)
 
-    const staker = await person('staker', 20)
+    const staker = await person('staker', STAKER_INDEX)
     const stake = parameters.maxPoolSize * BigInt(poolCount) - parameters.bond * parameters.minProducers
     if (poolCount > 0)
       await processes.run('cli/main.ts', [
