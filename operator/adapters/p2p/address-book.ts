@@ -18,7 +18,7 @@ export type RegisteredPeer = { readonly producer: ProducerId; readonly operator:
 export type ProducerLookup = {
   /** Returns the highest producer id. */
   last(): Promise<number>
-  /** Returns those of `producers` that are registered and have not withdrawn their bonds. */
+  /** Returns those of `producers` that have a bond, or after a wind-down all that are registered. */
   read(producers: readonly ProducerId[]): Promise<readonly RegisteredPeer[]>
 }
 

@@ -54,6 +54,7 @@ export function toPeerView(
   state: NetworkState,
   ownProducerIds: readonly ProducerId[],
   held: readonly HeldShare[] = [],
+  { isWoundDown = false } = {},
 ): PeerView {
   const pools = ownProducerIds.flatMap((self) => listProducerPools(state, self))
   const seats = pools.map(({ id, members, ceremony }) => ({
@@ -61,14 +62,18 @@ export function toPeerView(
     members: [...members, ...(ceremony?.members ?? [])],
   }))
   const byPool = Map.groupBy([...seats, ...held], ({ poolId }) => poolId)
+
+  const producers = [...state.producers.values()]
+  const serving = producers.filter((producer) => needsOperator(state, producer))
+  const isOwn = ({ id }: Producer): boolean => ownProducerIds.includes(id)
+  // After a wind-down, a node without a bond or a seat still relays. It opens the port that it has registered.
+  const relaying = isWoundDown && !serving.some(isOwn) ? producers.filter(isOwn) : []
   return {
     clusters: [...byPool].map(([pool, all]) => ({
       pool,
       members: [...new Set(all.flatMap(({ members }) => members))],
     })),
-    registered: [...state.producers.values()]
-      .filter((producer) => needsOperator(state, producer))
-      .map(toRegisteredPeer),
+    registered: [...serving, ...relaying].map(toRegisteredPeer),
   }
 }
 
@@ -85,7 +90,13 @@ export function createProducerLookup(reader: Pick<Contracts, 'read'>): ProducerL
         { producers: ids.filter((id) => id >= 1 && id <= lastId), pools: [] },
         'latest',
       )
-      return [...producers.values()].filter(({ isBondWithdrawn }) => !isBondWithdrawn).map(toRegisteredPeer)
+      const all = [...producers.values()]
+      const bonded = all.filter(({ isBondWithdrawn }) => !isBondWithdrawn)
+
+      // After a wind-down anyone can withdraw all bonds, but the pools need relays until they have exited.
+      const admitsAll =
+        bonded.length < all.length && (await reader.read({ contract: 'stakingPool', method: 'isWoundDown', args: [] }))
+      return (admitsAll ? all : bonded).map(toRegisteredPeer)
     },
   }
 }

@@ -35,7 +35,7 @@ import { createMetrics } from '../metrics.ts'
 import { createDutyStatistics } from '../status/duty-statistics.ts'
 import { createIncidentLog } from '../status/incidents.ts'
 import { createLaunchReader } from '../status/launch.ts'
-import { createConditionReader } from '../status/network-condition.ts'
+import { createConditionReader, type NetworkCondition } from '../status/network-condition.ts'
 import { createStatusReporter } from '../status/reporter.ts'
 import { getVersion } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
@@ -278,9 +278,10 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   onStop('network', () => network.close())
 
   let lastPeerView: PeerView | undefined
+  let condition: (() => NetworkCondition | undefined) | undefined
 
   const updatePeers = (): void => {
-    const peers = toPeerView(chain.view().head, ownProducerIds, listHeldShares())
+    const peers = toPeerView(chain.view().head, ownProducerIds, listHeldShares(), condition?.())
     if (!isDeepStrictEqual(peers, lastPeerView)) network.follow(peers)
     lastPeerView = peers
   }
@@ -345,8 +346,9 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     spec,
     clock,
   })
+  condition = pollEachMinute({ what: 'the network’s condition', read: readCondition, log }, signal)
   reporter.add({
-    condition: pollEachMinute({ what: 'the network’s condition', read: readCondition, log }, signal),
+    condition,
     networkWaitsFor: pollEachMinute({ what: 'what the network waits for', read: readLaunch, log }, signal),
   })
 

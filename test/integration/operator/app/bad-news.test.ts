@@ -7,6 +7,7 @@ import type { Milliseconds } from '#common/ids.ts'
 import { toProducerId } from '#common/parse.ts'
 import { createReader } from '#contracts/contracts.ts'
 import { readBondLosses } from '#operator/app/account/bond-losses.ts'
+import { createProducerLookup } from '#operator/app/node/producers.ts'
 import { createConditionReader } from '#operator/app/status/network-condition.ts'
 import { getSlotSchedule, SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
 import { createGasFunds } from '#test/support/gas-funds.ts'
@@ -27,6 +28,29 @@ const member = toProducerId((await net.clusters.getTerm(1)).members[0])
 
 beforeEach(await net.save())
 after(() => connection.close())
+
+describe('createProducerLookup', () => {
+  const UNREGISTERED = 99
+  const lookUp = async (...ids: number[]) =>
+    (await createProducerLookup(contracts).read(ids.map(toProducerId))).map(({ producer }) => producer)
+
+  it('omits a producer that has withdrawn its bond from a running network', async () => {
+    const { owner } = await net.producers.producer(1)
+    await net.producers.connect(await net.as(owner)).leaveNetwork(1)
+    await net.wait({ days: 78 })
+    await net.proveBalances()
+    await net.producers.withdrawBond(1)
+
+    assert.deepEqual(await lookUp(1, 2, UNREGISTERED), [2])
+  })
+
+  it('finds every registered producer after a wind-down, with or without a bond', async () => {
+    await windDown(net)
+    await net.producers.withdrawBond(1)
+
+    assert.deepEqual(await lookUp(1, 2, UNREGISTERED), [1, 2])
+  })
+})
 
 describe('readBondLosses', () => {
   /** Takes a first reading. Returns a function that reads a member's losses in ETH, rounded to a tenth. */

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import type { ChainFacts } from '#client/deployment.ts'
 import { EMPTY_NETWORK, type NetworkState, type Producer } from '#client/network-state.ts'
 import type { Address, Epoch, PoolId, ProducerId } from '#common/ids.ts'
+import { toProducerId } from '#common/parse.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
@@ -69,6 +70,21 @@ describe('findRegistered and toPeerView', () => {
     assert.equal(peersAt('exiting'), 4)
     assert.equal(peersAt('closed'), 3)
   })
+
+  for (const [behavior, own, isWoundDown, expected] of [
+    ['keep the address of a node without a bond after a wind-down', [4], true, [1, 2, 3, 4]],
+    ['omit the address of a node without a bond in a running network', [4], false, [1, 2, 3]],
+    ['omit a former producer’s address, which may be outdated, if the node serves another', [3, 4], true, [1, 2, 3]],
+  ] as const) {
+    it(behavior, () => {
+      const { registered } = toPeerView(state, own.map(toProducerId), [], { isWoundDown })
+
+      assert.deepEqual(
+        registered.map(({ producer }) => producer),
+        expected,
+      )
+    })
+  }
 })
 
 describe('the check of the endpoints', () => {
