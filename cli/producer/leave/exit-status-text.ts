@@ -1,3 +1,4 @@
+import { KEEP_RUNNING_ADVICE } from '#client/operator/answers.ts'
 import { formatEth } from '#common/amounts.ts'
 import { formatTime } from '#common/text.ts'
 import type { ExitStatus } from './leave.ts'
@@ -6,8 +7,7 @@ import type { ExitStatus } from './leave.ts'
 const REASONS: Readonly<Record<string, (exitStatus: ExitStatus) => string>> = {
   HasNotLeft: ({ bondUnlocksAt }) =>
     `It has not asked to leave. If it leaves now, its bond unlocks on ${formatTime(bondUnlocksAt)}.`,
-  BondLocked: ({ bondUnlocksAt }) =>
-    `Its bond unlocks on ${formatTime(bondUnlocksAt)}. Keep the operator running while "openpools status" shows a pool.`,
+  BondLocked: ({ bondUnlocksAt }) => `Its bond unlocks on ${formatTime(bondUnlocksAt)}. ${KEEP_RUNNING_ADVICE}.`,
   SlashingPauseActive: () =>
     'A slashing pause is active after a large slashing. No bond can be withdrawn until a balance proof ends it.',
 }
@@ -17,8 +17,8 @@ export function formatExitStatus(exitStatus: ExitStatus): readonly string[] {
   const { producerId, owner, status, bond, refusal } = exitStatus
   if (status === 'gone')
     return [
-      `Producer ${producerId} has left, and its owner ${owner} has the bond. Its operator can be stopped when "openpools status" says so.`,
-      'Then collect the ETH and bETH on its operator key. See "Leave" in docs/producers.md.',
+      `Producer ${producerId} has left, and its owner ${owner} has the bond. ${KEEP_RUNNING_ADVICE}.`,
+      'Then stop it, claim the last pay, and collect the ETH and bETH on the operator key. See "Leave" in docs/producers.md.',
     ]
   return [
     `Producer ${producerId} is ${status}. Its bond is ${formatEth(bond)}.`,

@@ -38,6 +38,10 @@ export const isWoundDown = ({ findings }: Pick<OperatorSummary, 'findings'>): bo
 /** Warnings about these subjects make the headline, so that one about a backup cannot stand in for a slashing. */
 const MONEY_SUBJECTS: readonly string[] = ['slashing', 'network', 'bond']
 
+/** How long an operator is needed after its producer has left. Even without a seat, it may be the others' only relay. */
+export const KEEP_RUNNING_ADVICE =
+  'Keep the operator running while "openpools status" shows a pool, or answers "Safe to restart?" with "No"'
+
 /** Says whether all is well, and whose fault the worst findings are. */
 export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'ready' | 'clusters'>): string {
   const problems = listProblems(summary)

@@ -2,6 +2,7 @@
 // of its own in docs/monitoring/alerts.yml, the finding must hold whenever that alert fires.
 
 import { listProducerPools, type NetworkState, type Pool } from '#client/network-state.ts'
+import { KEEP_RUNNING_ADVICE } from '#client/operator/answers.ts'
 import { formatEth, formatGwei } from '#common/amounts.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { formatIds, formatRoughDuration, formatTime } from '#common/text.ts'
@@ -103,7 +104,7 @@ export function findWindDown({ condition, view, ownProducerIds = [] }: NewsFacts
   if (!condition?.isWoundDown) return undefined
 
   if (condition.areBondsBurned) {
-    const advice = 'there is no bond to withdraw. Keep this operator running until its pools have exited'
+    const advice = `there is no bond to withdraw. ${KEEP_RUNNING_ADVICE}`
     return { cause: 'the wind-down is final. It came during a slashing pause, so all bonds were burned', advice }
   }
 
@@ -111,8 +112,7 @@ export function findWindDown({ condition, view, ownProducerIds = [] }: NewsFacts
   const hasTakenBonds = ownProducerIds.every((id) => view?.head.producers.get(id)?.isBondWithdrawn)
   if (!hasTakenBonds) return cause
 
-  const advice =
-    'redeem the owner’s bETH with "openpools rescue all", and keep this operator running while it has a pool'
+  const advice = `redeem the owner’s bETH with "openpools rescue all". ${KEEP_RUNNING_ADVICE}`
   return { cause, advice }
 }
 

@@ -2,6 +2,7 @@
 // display it, and check-ins and the lease only ask it (docs/decisions/0104-one-model-of-health.md).
 
 import { needsOperator, type Producer } from '#client/network-state.ts'
+import { KEEP_RUNNING_ADVICE } from '#client/operator/answers.ts'
 import type { Finding, Stopped } from '#client/operator/status.ts'
 import { formatEth } from '#common/amounts.ts'
 import { getErrorMessage } from '#common/errors.ts'
@@ -179,8 +180,9 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'operator',
     stops: CHECK_INS,
-    meaning: 'No producer needs this operator any more.',
-    advice: 'stop this operator, and collect what is left on its key. See "Leave" in docs/producers.md',
+    meaning: 'Its own producers no longer need this operator, but others may still use it as a relay.',
+    advice:
+      'keep this operator running only while "openpools status" answers "Safe to restart?" with "No". Then stop it, claim the last pay, and collect what is left on its key. See "Leave" in docs/producers.md',
     find: (facts) =>
       facts.ownProducerIds?.every((id) => facts.view?.head.producers.has(id)) &&
       listServed(facts).length === 0 &&
@@ -291,8 +293,7 @@ export const FINDINGS = {
     isLogged: true,
     meaning:
       'The network has ended for good. Its pools exit. All bonds are unlocked, or burned if a slashing pause was active.',
-    advice:
-      'run "openpools leave --take-bond", and redeem the owner’s bETH with "openpools rescue all". Keep this operator running while it has a pool',
+    advice: `run "openpools leave --take-bond", and redeem the owner’s bETH with "openpools rescue all". ${KEEP_RUNNING_ADVICE}`,
     find: findWindDown,
   },
   POOL_SLASHED: {
@@ -680,7 +681,7 @@ const POOL_OUTAGES: readonly FindingCode[] = ['CUT_OFF', 'NO_QUORUM', 'POOL_STOP
  * if it is about a first node, because the signer stays with its first execution client long after the operator has left.
  */
 export const FOLLOWS_FROM: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
-  // Other operators hang up on a producer that has withdrawn its bond.
+  // Unless the network is wound down, other operators hang up on a producer that has withdrawn its bond.
   SEEKING_RELAY: ['PRODUCER_LEFT'],
   SEEKING_PEERS: ['PRODUCER_LEFT'],
   NO_RELAY: ['PRODUCER_LEFT'],

@@ -27,10 +27,10 @@ it('formatExitStatus shows when the bond unlocks, before and after leaving', () 
   )
 })
 
-it('formatExitStatus does not say that the operator can stop once the bond is withdrawn: it may still have seats', () => {
+it('formatExitStatus does not say that the operator can stop once the bond is withdrawn: others may need it', () => {
   assert.match(
     formatExitStatus({ ...LEAVING, status: 'gone' }).join(' '),
-    /can be stopped when "openpools status" says so\./,
+    /running while "openpools status" shows a pool, or answers "Safe to restart\?" with "No"/,
   )
 })
 

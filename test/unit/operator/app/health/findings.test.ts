@@ -424,6 +424,20 @@ describe('bad news', () => {
     assert.doesNotMatch(windDown?.advice ?? assert.fail(), /--take-bond/)
   })
 
+  for (const [situation, change] of Object.entries({
+    'after leaving': CASES.PRODUCER_LEFT[0],
+    'after a wind-down': CASES.WOUND_DOWN[0],
+    'after a wind-down, without a bond': { ...CASES.WOUND_DOWN[0], ...CASES.PRODUCER_LEFT[0] },
+    'after a wind-down that burned the bonds': withCondition({ isWoundDown: true, areBondsBurned: true }),
+  })) {
+    it(`tells a relay to keep running while others need it ${situation}`, () => {
+      const findings = find(change)
+
+      assert.notEqual(findings.length, 0)
+      for (const { advice } of findings) assert.match(advice, /keep .* running .*"Safe to restart\?" with "No"/i)
+    })
+  }
+
   it('does not advise a top-up after the wind-down', () => {
     assert.deepEqual(findCodes({ ...CASES.WOUND_DOWN[0], ...CASES.HIGH_PENALTIES[0] }), ['WOUND_DOWN'])
   })
