@@ -58,10 +58,7 @@ export function readAmount(): bigint | undefined {
  */
 export async function connectLocalChain(advice: string) {
   const connection = await network.create(globalOptions.network ?? 'localhost')
-  const { ethers, networkConfig } = connection
-  // Hardhat rejects calls on a fork of a local chain until the fork has mined a block.
-  if (networkConfig.type === 'edr-simulated') await ethers.provider.send('evm_mine')
-  const { chainId } = await ethers.provider.getNetwork().catch(() => {
+  const { chainId } = await connection.ethers.provider.getNetwork().catch(() => {
     throw new Error(`the node is unreachable: ${advice}`)
   })
   if (!isLocalChain(chainId)) {

@@ -1,7 +1,7 @@
 import { network as hardhat } from 'hardhat'
 import { deployTestNetwork, type TestNetwork } from '#sdk/testing.ts'
 
-/** The chain id of `npm start`. Hardhat treats a fork of it like that of any chain that it does not know. */
+/** The chain id of `npm start`. */
 export const DEVNET_CHAIN_ID = 32_382
 
 export type ServedTestNetwork = TestNetwork & { readonly url: string; close(): Promise<void> }
