@@ -84,9 +84,9 @@ describe('scripts for Hardhat', () => {
     assert.equal(await network.provider.getBlockNumber(), blockNumber)
   })
 
-  it('test:fork passes on a fork of the chain in OPENPOOLS_RPC_URL, and sends nothing to it', async () => {
+  it('hardhat test runs our fork test on the chain in OPENPOOLS_RPC_URL, and sends nothing to it', async () => {
     const blockNumber = await network.provider.getBlockNumber()
-    const output = await runNode(['test/fork/staking.ts'])
+    const output = await runNode(['node_modules/.bin/hardhat', 'test', '--no-compile', 'test/fork/staking.ts'])
     assert.ok(output.includes(`a fork of block ${blockNumber}`), output)
     assert.equal(await network.provider.getBlockNumber(), blockNumber)
   })

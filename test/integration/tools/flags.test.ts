@@ -35,11 +35,11 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   simulate: 'test/simulation/main.ts',
 }
 
-/** Returns each program that an npm script or `npm run tool` starts. */
+/** Returns each of our programs that an npm script or `npm run tool` starts. */
 function listPrograms(): ReadonlySet<string> {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Record<string, string> }
   return new Set([
-    ...Object.values(scripts).flatMap((line) => /\S+\.ts/.exec(line) ?? []),
+    ...Object.values(scripts).flatMap((line) => /bootstrap\.mjs (?:--\S+ )?(\S+\.ts)/.exec(line)?.[1] ?? []),
     ...Object.keys(TOOLS).map((name) => `tools/tool.ts ${name}`),
   ])
 }
