@@ -10,6 +10,7 @@ import { JsonRpc } from '#rpc/json-rpc.ts'
 import { type Fork, openFork } from '#sdk/testing/fork.ts'
 import { TestNode } from '#sdk/testing/node.ts'
 import { deployTestNetwork, type TestNetwork } from '#sdk/testing.ts'
+import { clearForkCache } from '../environment.ts'
 import { LOCALHOST } from '../ports.ts'
 import { formatRotation, type Rotation } from '../rotations.ts'
 import { giveEarnedCdt, runProducers } from './producers.ts'
@@ -33,6 +34,12 @@ export const APR_PERCENT = 3n
 
 /** Each step of `skipTime` costs two balance proofs, so a long skip takes steps of more than a day. */
 const MAX_SKIP_STEPS = 10
+
+/**
+ * By default, Hardhat forks this many blocks before the head. The history ends with as many empty blocks, a second apart,
+ * so that such a fork contains all of it.
+ */
+const FORK_DEPTH = 128
 
 export type DevNetwork = TestNetwork & { readonly rpcUrl: string; readonly fork: Fork; close(): Promise<void> }
 
@@ -66,12 +73,15 @@ export async function startDevNetwork(port: number): Promise<DevNetwork> {
 
   try {
     const rpcUrl = `http://${LOCALHOST}:${port}`
+    clearForkCache(rpcUrl)
+
     const deployed = await deployTestNetwork(await provider, { pools: POOLS })
     const fork = await openFork(await TestNode.connect(await provider), deployed.addresses.registry)
     const network = { ...deployed, rpcUrl, fork, close: () => server.close() }
     await runFirstTerm(network)
     await createAccountHistory(network)
-    await skipTime(network, now - (await readOverview(network)).time)
+    await skipTime(network, now - FORK_DEPTH - (await readOverview(network)).time)
+    for (let block = 0; block < FORK_DEPTH; block++) await fork.node.mineAfter(1)
     return network
   } catch (error) {
     await server.close()

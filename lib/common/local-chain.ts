@@ -1,5 +1,5 @@
 /** The chain ids of `npm start` and of Hardhat. */
-const LOCAL_CHAINS: readonly bigint[] = [32_382n, 31_337n]
+export const LOCAL_CHAINS: readonly bigint[] = [32_382n, 31_337n]
 
 /** Returns whether this is a local development chain, whose ETH is worth nothing. */
 export const isLocalChain = (chainId: bigint): boolean => LOCAL_CHAINS.includes(chainId)

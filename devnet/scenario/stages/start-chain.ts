@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { connectChain } from '#deploy/chain.ts'
 import { startChain } from '#devnet/chain/start-chain.ts'
-import { writeTestKeyFile } from '#devnet/environment.ts'
+import { clearForkCache, writeTestKeyFile } from '#devnet/environment.ts'
 import { choosePort } from '#devnet/ports.ts'
 import { createAccounts } from '../accounts.ts'
 import type { Ethereum, Setup, Stage } from '../context.ts'
@@ -45,6 +45,7 @@ export const startChainStage: Stage<Setup, Ethereum> = {
     if (running.mnemonic !== MNEMONIC) throw new Error('the chain has prefunded the accounts of another mnemonic')
     memory.watch('beacon', running.pid)
     memory.watch('execution', running.executionPid)
+    clearForkCache(running.executionUrl)
 
     const connected = await connectChain({ rpcUrl: running.executionUrl, beaconUrl: running.beaconUrl })
     atEnd(() => connected.provider.destroy())
