@@ -99,6 +99,18 @@ describe('moving time', () => {
     await checkWays(test, (method, ...params) => node.request(method, params))
   })
 
+  it('fails with evm_increaseTime on the default network, and works with the helper that the error names', async (test) => {
+    const connection = await network.create()
+    test.after(() => connection.close())
+    const { time } = connection.networkHelpers
+    const before = await time.latest()
+
+    await assert.rejects(connection.ethers.provider.send('evm_increaseTime', [DAY]), /networkHelpers\.time\.increase/)
+    await time.increase(DAY)
+
+    assert.equal(await time.latest(), before + DAY)
+  })
+
   it('works on the fork network', async (test) => {
     const fork = await network.create({ network: 'fork', override: { forking: { url: await startNode(test) } } })
     test.after(() => fork.close())

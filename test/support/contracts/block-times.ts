@@ -5,8 +5,8 @@ const MINES = new Set(['eth_sendTransaction', 'eth_sendRawTransaction', 'evm_min
 
 /**
  * On the network of our tests, `default`, each block comes one second after its parent unless its time was set, so that a
- * test of a deadline does not depend on the machine's speed. `evm_increaseTime` therefore has no effect there. The
- * networks for users, `node` and `fork`, keep Hardhat's own clock.
+ * test of a deadline does not depend on the machine's speed. `evm_increaseTime` would have no effect there, so it
+ * fails. The networks for users, `node` and `fork`, keep Hardhat's own clock.
  */
 export const fixBlockTimes: HardhatPlugin = {
   id: 'open-pools:steady-chains',
@@ -17,6 +17,11 @@ export const fixBlockTimes: HardhatPlugin = {
         return {
           async onRequest(context, connection, request, next) {
             if (connection.networkName !== 'default') return next(context, connection, request)
+
+            if (request.method === 'evm_increaseTime')
+              throw new Error(
+                'evm_increaseTime does not work on the "default" network. Use networkHelpers.time.increase.',
+              )
 
             const { provider } = connection
 
