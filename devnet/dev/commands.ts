@@ -38,7 +38,10 @@ async function slash({ fork }: DevNetwork, poolId: number): Promise<string> {
   await slashPool(fork, poolId)
 
   const penalty = formatEth(fork.parameters.poolPenalty)
-  return `pool ${poolId} is slashed, and each member pays ${penalty}; Ethereum’s own penalties are not simulated`
+  return [
+    `pool ${poolId} is slashed, and each member pays ${penalty}`,
+    'the APR will rise here: these penalties go to the stakers, but the simulated validator loses nothing and never exits',
+  ].join('\n')
 }
 
 async function describeState(network: TestNetwork): Promise<string> {

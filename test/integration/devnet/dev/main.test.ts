@@ -162,6 +162,13 @@ describe('npm run dev', () => {
     assert.ok(Number(await readUntil(/bonds (\S+) ETH/)) > 127.9)
   })
 
+  it('says after "slash" why the APR will rise', async () => {
+    dev.stdin.write('slash 3\n')
+    await readUntil(/^pool 3 is slashed/)
+
+    assert.match(await readUntil(/(.*)/), /APR will rise.*loses nothing and never exits/)
+  })
+
   it('lists its commands if it does not know the typed one', async () => {
     dev.stdin.write('gain much\n')
     await readUntil(/^expected one of/)
