@@ -145,25 +145,38 @@ describe('the page', {
     await tab.waitForText('Your whole bond')
   })
 
+  const openOnPhone = async (screen: string) => {
+    const tab = await createTab(4n * ETH, { isPhone: true })
+    await tab.page.setViewportSize(PHONE)
+    await tab.to(screen)
+    await tab.connect()
+    await tab.waitForText('You have')
+    return tab
+  }
+
   for (const [screen, button] of [
     ['stake', 'Stake 1.5 ETH'],
     ['wrap', 'Wrap 1.5 bETH'],
     ['withdraw', 'Request 1.5 ETH'],
   ] as const) {
-    it(`keeps the amount and the button of #${screen} on a phone’s screen, and then the result`, async () => {
-      const tab = await createTab(4n * ETH, { isPhone: true })
-      await tab.page.setViewportSize(PHONE)
-      await tab.to(screen)
-      await tab.connect()
-      await tab.waitForText('You have')
+    it(`shows the whole preview of #${screen} above the button on a phone`, async () => {
+      const tab = await openOnPhone(screen)
+
+      await tab.page.getByLabel('Amount').fill('1.5')
+      await tab.waitForText('Network fee')
+
+      const lastRow = (await tab.page.locator('.preview dt:visible').last().boundingBox()) ?? assert.fail('no preview')
+      const { y } = (await tab.button(button).boundingBox()) ?? assert.fail('no button')
+      assert.ok(lastRow.y + lastRow.height <= y, `the last row is at ${lastRow.y}, and the button at ${y}`)
+    })
+
+    it(`keeps the amount of #${screen} on a phone’s screen, and then the result`, async () => {
+      const tab = await openOnPhone(screen)
 
       const enterAmount = async () => {
         await tab.page.getByLabel('Amount').fill('1.5')
         await tab.waitForText('Network fee')
-        await assertOnFirstScreen(tab.button(button))
-
-        const [field, box] = [await tab.page.locator('.field').boundingBox(), await tab.button(button).boundingBox()]
-        assert.ok(field !== null && box !== null && field.y >= 0 && field.y + field.height <= box.y)
+        await assertOnFirstScreen(tab.page.locator('.field'))
       }
 
       await enterAmount()
