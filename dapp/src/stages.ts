@@ -10,7 +10,7 @@ export const STAGES: readonly (readonly [stage: PoolStage, name: string, note: s
   ['deposited', 'In the entry queue', 'Its deposit is waiting in Ethereum’s queue, and earns nothing.'],
   ['indexed', 'Validating', 'Its validator exists, and earns rewards once it is active.'],
   ['exiting', 'In the exit queue', 'It keeps validating until its exit epoch.'],
-  ['stopped', 'Stopped', 'It has exited, or is slashed. Its ETH is coming back.'],
+  ['stopped', 'Stopped', 'It no longer validates, and its remaining ETH is coming back.'],
   ['closed', 'Closed', 'Nothing is left in it.'],
   ['expired', 'Expired', 'It did not deposit in time. Its ETH is free again.'],
 ]

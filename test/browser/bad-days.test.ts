@@ -197,6 +197,22 @@ describe('bad days', {
   })
   after(() => visit?.close())
 
+  it('shows a slashed pool in red, in the table and in its headline', async (t) => {
+    await restore()
+    await slash(chain, 1)
+    const tab = await visit.tab()
+    t.after(() => tab.page.close())
+
+    await tab.to('network')
+    const row = tab.page.getByRole('row', { name: /^Pool.1 Slashed/ })
+    await row.waitFor()
+    assert.deepEqual(await tab.page.locator('td .error').allTextContents(), ['Slashed'])
+
+    await row.getByRole('link', { name: /^Pool/ }).click()
+    await tab.waitForText('Recent paid terms')
+    assert.deepEqual(await tab.page.locator('h1 .error').allTextContents(), ['Pool 1 was slashed'])
+  })
+
   for (const [stateName, { enter, warning, refusal, member, bystander }] of Object.entries(STATES)) {
     it(stateName, async (t) => {
       await restore()

@@ -1,7 +1,13 @@
 import type { ComponentChildren } from 'preact'
 
 /** The head of a screen: its title, and a sentence below it. */
-export function Hero({ title, children }: { readonly title: string; readonly children?: ComponentChildren }) {
+export function Hero({
+  title,
+  children,
+}: {
+  readonly title: ComponentChildren
+  readonly children?: ComponentChildren
+}) {
   return (
     <section class="hero">
       <h1>{title}</h1>

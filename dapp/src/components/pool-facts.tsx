@@ -36,7 +36,6 @@ export function PoolFacts({ pool }: { readonly pool: Pool }) {
             <Members ids={pool.ceremony.members} />
           </Fact>
         )}
-        {pool.isSlashed && <Fact name="Slashed">yes</Fact>}
       </dl>
     </div>
   )

@@ -33,7 +33,15 @@ function PoolRow({ id, details }: { readonly id: number; readonly details: Detai
     <tr>
       <td>
         <PoolLink id={id} />{' '}
-        <small>{pool === undefined ? '…' : pool.isSlashed ? 'Slashed' : getStageName(pool.stage)}</small>
+        <small>
+          {pool === undefined ? (
+            '…'
+          ) : pool.isSlashed ? (
+            <strong class="error">Slashed</strong>
+          ) : (
+            getStageName(pool.stage)
+          )}
+        </small>
       </td>
       <td>
         {validator} {termEnd !== '–' && <small class="narrow-only">{termEnd}</small>}

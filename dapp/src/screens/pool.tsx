@@ -110,7 +110,7 @@ export function PoolScreen({ subject }: { readonly subject: string }) {
   const [, name, note] = STAGES.find(([stage]) => stage === pool.stage) ?? []
   return (
     <>
-      <Hero title={`Pool ${pool.id}`}>
+      <Hero title={pool.isSlashed ? <span class="error">Pool {pool.id} was slashed</span> : `Pool ${pool.id}`}>
         {name}. {note}
       </Hero>
       <div class="columns">
