@@ -12,7 +12,7 @@ const CLIENT_ERROR_MESSAGES = {
   OTHER_CHAIN: ({ chainId, expected }: ErrorData) =>
     `The node is on chain ${String(chainId)}, not chain ${String(expected)}. Use another node.`,
   FRESH_FORK: () =>
-    'Hardhat runs no call on this fork until it has a block of its own. Send evm_mine once, or use openTestNetwork.',
+    'Hardhat has no hardfork history for the forked chain. Add it to chainDescriptors, as the README of open-pools-client shows, or use openTestNetwork.',
 }
 
 export type ClientErrorCode = keyof typeof CLIENT_ERROR_MESSAGES

@@ -62,7 +62,7 @@ export type Rate = {
  * Returns the stakers' APR from the balance proof nearest to `days` before the last one, up to the last one.
  * Returns undefined until there are two proofs to compare.
  * @example
- * const rate = computeNetRate(await getPriceHistory(view), 7)
+ * const rate = computeNetRate(await getPriceHistory(view), 30)
  * if (rate !== undefined) console.log(`${(rate.yearly * 100).toFixed(2)} % APR`)
  */
 export function computeNetRate(points: readonly PricePoint[], days: number): Rate | undefined {
