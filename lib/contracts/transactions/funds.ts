@@ -28,6 +28,10 @@ function quoteCall(funds: GasFunds, { gas, urgency }: PlannedCall) {
 /** Returns whether the gas limits (`--max-gas-price` and `--daily-gas-budget`) allow a call. */
 export const isWithinLimits = (funds: GasFunds, call: PlannedCall): boolean => !quoteCall(funds, call).isHeldBack
 
+/** Returns the wei that `--daily-gas-budget` still allows for calls of this urgency. Negative if it is exceeded. */
+export const getRemainingBudget = (funds: GasFunds, urgency: number): bigint =>
+  computePriceCeiling(funds, { gasLimit: 1n, urgency }).budget - funds.spent
+
 /** Returns whether the balance covers a call, and keeps `CHECK_IN_RESERVE` even if the call pays its maximum fee. */
 export function isWithinBalance(funds: GasFunds, call: PlannedCall): boolean {
   const { gasLimit, fees } = quoteCall(funds, call)

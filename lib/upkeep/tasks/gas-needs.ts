@@ -1,9 +1,7 @@
 import { estimateBalanceProofGas, SLASHINGS_PROOF_GAS, SNAPSHOT_GAS } from '#client/gas.ts'
 import { WEI_PER_GWEI } from '#common/amounts.ts'
 import type { GasFunds, GasLimits } from '#contracts/ports.ts'
-import { CHECK_IN_RESERVE, findLowest, isWithinLimits } from '#contracts/transactions/funds.ts'
-import { computePriceCeiling } from '#contracts/transactions/gas-budget.ts'
-import { max } from '#ethereum/transactions/fees.ts'
+import { CHECK_IN_RESERVE, findLowest, getRemainingBudget, isWithinLimits } from '#contracts/transactions/funds.ts'
 import { isLikelyToFinish, type ProofPlan } from './proof-funding.ts'
 
 /** Amounts of ETH are rounded up to this many wei, and prices to a gwei. */
@@ -42,12 +40,12 @@ export function findGasNeeds(plan: ProofPlan, funds: GasFunds, snapshotUrgency: 
   const balance = ((CHECK_IN_RESERVE + allowance + ETH_STEP - 1n) / ETH_STEP) * ETH_STEP
   if (balance > MAX_ADVISED_BALANCE) return undefined
 
+  const topUp = balance > funds.balance && { balance }
   const limits = findLimits(funds.limits, (candidate) => {
-    const means = { ...funds, balance: max(balance, funds.balance), limits: candidate }
-    const { budget } = computePriceCeiling(means, { gasLimit: gas, urgency: plan.urgency })
-    return budget - funds.spent >= allowance && wouldStart(means)
+    const means = { ...funds, ...topUp, limits: candidate }
+    return getRemainingBudget(means, plan.urgency) >= allowance && wouldStart(means)
   })
-  return limits && { ...limits, ...(balance > funds.balance && { balance }) }
+  return limits && { ...limits, ...topUp }
 }
 
 /** Returns the lowest sufficient values of the limits that are too low. Undefined if no values suffice. */
