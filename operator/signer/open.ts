@@ -220,6 +220,25 @@ function decryptOperatorKey(signerDir: string, password: string, operatorAddress
 }
 
 /**
+ * Checks that a password opens the operator key that the manifest names. Takes no lock.
+ * @throws KeyFileError
+ */
+export function assertOperatorKeyOpens(dataDir: string, password: string): void {
+  decryptOperatorKey(join(dataDir, SIGNER_DIR), password, readPublicKeys(dataDir).operatorAddress).fill(0)
+}
+
+/**
+ * Like `assertOperatorKeyOpens`, for the signing key.
+ * @throws KeyFileError
+ */
+export async function assertSigningKeyOpens(dataDir: string, password: string): Promise<void> {
+  const path = join(dataDir, SIGNER_DIR, FILES.signingKey)
+  const { publicKey } = createSigningKey(await readKeystore(path, password))
+  if (publicKey !== readPublicKeys(dataDir).signingKey)
+    throw new KeyFileError('BAD_FILE', `${path} holds another producer’s key: restore it from a backup`, { path })
+}
+
+/**
  * Like `Signer.recordVerification`, but takes no lock, so a command can call it while the signer runs.
  * @throws KeyFileError
  */

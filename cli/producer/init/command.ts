@@ -55,7 +55,7 @@ export function initCommand(): Command {
       flag('--count <producers>', 'total number of producers in the data directory, each with a bond')
         .argParser(parseCount)
         .default(1),
-      new Option('--recover', 'recover the keys from their recovery phrase after losing a disk'),
+      new Option('--recover', 'recover the keys from their recovery phrase after losing a disk or the password file'),
       flag(
         '--phrase-file <file>',
         'use this file for the recovery phrase instead of the terminal; a new phrase is written to it',

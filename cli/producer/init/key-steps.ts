@@ -14,9 +14,11 @@ import {
   readFirstOperator,
   readVerifiedPassword,
 } from '../shared/keys.ts'
+import { prepareRecovery, readRemainingOperator } from './recovery.ts'
 
-type Keys = Pick<KeysRequest, 'dataDir' | 'passwordFile' | 'count'>
+type Keys = Pick<KeysRequest, 'dataDir' | 'passwordFile' | 'count'> & { readonly isRecovery: boolean }
 type CreateRequest = Omit<KeysRequest, 'phrase' | 'wasUsed'> & {
+  readonly isRecovery: boolean
   /** The recovery phrase. */
   readonly words: string | undefined
   /** The operator keys that may have signed on another machine. */
@@ -24,14 +26,15 @@ type CreateRequest = Omit<KeysRequest, 'phrase' | 'wasUsed'> & {
 }
 
 /**
- * Describes the keys that a data directory has, and verifies the password.
+ * Describes the keys that a data directory has, and verifies the password. A recovery verifies it later, with the
+ * phrase.
  * @throws KeyFileError
  */
 export const inspectKeys = (keys: Keys) => callAsKeysOwner(import.meta.url, describeKeys, keys)
 
 /**
  * Creates the missing keys, and describes all.
- * @throws Like `createKeys`.
+ * @throws Like `prepareRecovery` and `createKeys`.
  */
 export const completeKeys = (request: CreateRequest) => callAsKeysOwner(import.meta.url, createMissingKeys, request)
 
@@ -39,12 +42,12 @@ export const completeKeys = (request: CreateRequest) => callAsKeysOwner(import.m
  * The part of `inspectKeys` that opens the keys.
  * @dynamicImport by `callAsKeysOwner`
  */
-export function describeKeys({ dataDir, passwordFile, count }: Keys) {
+export function describeKeys({ dataDir, passwordFile, count, isRecovery }: Keys) {
   // Throws if the directory is unreadable. Otherwise it would look like one without keys.
   if (existsSync(dataDir)) readdirSync(dataDir)
-  if (hasKeys(dataDir) || existsSync(passwordFile)) readVerifiedPassword(dataDir, passwordFile)
+  if (!isRecovery && (hasKeys(dataDir) || existsSync(passwordFile))) readVerifiedPassword(dataDir, passwordFile)
   return {
-    firstOperator: readFirstOperator(dataDir),
+    firstOperator: isRecovery ? readRemainingOperator(dataDir) : readFirstOperator(dataDir),
     hasPhrase: hasKeys(dataDir) && hasPhrase(dataDir),
     missing: listMissingProducers(dataDir, count),
   }
@@ -54,9 +57,11 @@ export function describeKeys({ dataDir, passwordFile, count }: Keys) {
  * The part of `completeKeys` that opens the keys.
  * @dynamicImport by `callAsKeysOwner`
  */
-export async function createMissingKeys({ words, usedOperators, ...request }: CreateRequest) {
+export async function createMissingKeys({ words, usedOperators, isRecovery, ...request }: CreateRequest) {
   const { dataDir, passwordFile } = request
   const phrase = words === undefined ? undefined : parsePhrase(words)
+  if (isRecovery && phrase !== undefined) await prepareRecovery(request, phrase)
+
   const wasUsed = async (operator: Address): Promise<boolean> => usedOperators.includes(operator)
   return {
     producers: await createKeys({ ...request, phrase, wasUsed }),

@@ -8,7 +8,7 @@ import { getProducerDir, listProducerDirs } from '#operator/app/producer-dirs.ts
 import { createPrivateDirectory, isPresent, writeDurably } from '#operator/signer/files.ts'
 import { openAccessKey } from '#operator/signer/keys/access-key.ts'
 import { SCRYPT_COSTS } from '#operator/signer/keys/keystore.ts'
-import { createPeerIdentity, openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { createPeerIdentity, openPeerIdentity, PEER_IDENTITY } from '#operator/signer/keys/peer-identity.ts'
 import type { RecoveryPhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import { createSigner, readManifest, readPublicKeys, SIGNER_DIR } from '#operator/signer/open.ts'
 
@@ -56,6 +56,12 @@ export async function findLastRegistered(
   return last
 }
 
+/** Writes the password that comes from a recovery phrase. The caller checks that the file does not exist. */
+export async function writePhrasePassword(passwordFile: string, phrase: RecoveryPhrase): Promise<void> {
+  createPrivateDirectory(dirname(passwordFile))
+  await writeDurably(passwordFile, `${phrase.password}\n`)
+}
+
 /**
  * Creates the keys that the data directory lacks, and leaves existing ones alone. Returns the public keys of all its
  * producers.
@@ -71,10 +77,8 @@ export async function createKeys({
 }: KeysRequest): Promise<readonly OperatorKeys[]> {
   if (phrase !== undefined) assertSamePhrase(dataDir, readFirstOperator(dataDir), phrase)
 
-  if (phrase !== undefined && !hasKeys(dataDir) && !existsSync(passwordFile)) {
-    createPrivateDirectory(dirname(passwordFile))
-    await writeDurably(passwordFile, `${phrase.password}\n`)
-  }
+  if (phrase !== undefined && !hasKeys(dataDir) && !existsSync(passwordFile))
+    await writePhrasePassword(passwordFile, phrase)
 
   const password = readVerifiedPassword(dataDir, passwordFile)
   // The password of a phrase has 256 random bits, so stretching it would protect nothing, and only slow each start down.
@@ -87,7 +91,10 @@ export async function createKeys({
       wasUsed: (await wasUsed?.(phrase.deriveOperatorAddress(number))) === true,
     }
     // Write the peer identity first. If the process dies before the keys exist, the next attempt overwrites it.
-    await createPeerIdentity({ ...keyOptions, ...(phrase && { seed: phrase.derivePeerIdentity(number) }) })
+    // A used key keeps its peer identity, though, because that may have replaced the phrase's after a theft.
+    const keepsPeerIdentity = derived?.wasUsed === true && isPresent(join(keyOptions.dataDir, PEER_IDENTITY))
+    if (!keepsPeerIdentity)
+      await createPeerIdentity({ ...keyOptions, ...(phrase && { seed: phrase.derivePeerIdentity(number) }) })
     await createSigner({ ...keyOptions, ...derived })
   }
 
@@ -101,11 +108,16 @@ export async function createKeys({
 }
 
 /**
- * @param firstOperator the result of `readFirstOperator`
+ * @param operator the operator address of the producer with this `number`, if it has keys
  * @throws KeyFileError BAD_PHRASE if the data directory has keys of another phrase, or of none.
  */
-export function assertSamePhrase(dataDir: string, firstOperator: Address | undefined, phrase: RecoveryPhrase): void {
-  if (firstOperator === undefined || firstOperator === phrase.deriveOperatorAddress(1)) return
+export function assertSamePhrase(
+  dataDir: string,
+  operator: Address | undefined,
+  phrase: RecoveryPhrase,
+  number = 1,
+): void {
+  if (operator === undefined || operator === phrase.deriveOperatorAddress(number)) return
 
   const message = `the keys in ${dataDir} do not come from this recovery phrase: use their phrase, or a different --data-dir`
   throw new KeyFileError('BAD_PHRASE', message, { dataDir })

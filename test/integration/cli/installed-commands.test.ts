@@ -344,6 +344,15 @@ describe('the commands of an installed operator', { skip }, () => {
     await assertSignerOwnsAll()
   })
 
+  it('init --recover restores a lost password, which only the signer’s user can read', async () => {
+    const password = await shell('0', `cat ${DATA_DIR}/password; rm ${DATA_DIR}/password`)
+
+    await sudo('init', '--recover', '--phrase-file', phraseFile)
+
+    assert.equal(await shell(SIGNER_UID, `cat ${DATA_DIR}/password`), password)
+    assert.equal(await shell('0', `stat -c '%U %a' ${DATA_DIR}/password`), 'openpools 600\n')
+  })
+
   it('init --recover and restore bring back a backup that belongs to the user id of a lost system', async (test) => {
     const { beaconUrl } = await startMainnet(test, await readNetwork())
     await shell('0', `mv ${DATA_DIR} ${backup}; chown -R 4713 ${backup}`)
