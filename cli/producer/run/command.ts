@@ -50,7 +50,9 @@ function resolveKeys({
 }: KeyFlags): OperatorConfig['keys'] {
   if (signer === undefined) {
     if (own === undefined)
-      throw new InvalidArgumentError('no way to open the keys: pass --password-file, or --signer for a signer process')
+      throw new InvalidArgumentError(
+        'this data directory is not set up: run "openpools init". If you already have keys, pass --password-file or --signer, or restore a lost password with "openpools init --recover"',
+      )
     if (redisUrl !== undefined)
       throw new InvalidArgumentError('--redis-url is for several processes with one signer: pass --signer too')
     return { passwordFile: own }

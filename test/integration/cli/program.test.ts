@@ -152,6 +152,20 @@ describe('openpools', { concurrency: 2 }, () => {
     assert.match(empty.stderr, /'--http-host <address>' value '' from env 'OPENPOOLS_HTTP_HOST' is invalid/)
   })
 
+  for (const [name, flags] of [
+    ['without a password file', []],
+    ['with a password file', ['--password-file', passwordFile]],
+  ] as const) {
+    it(`says to run init if run comes first, ${name}`, async () => {
+      const settings = ['--data-dir', join(folder, 'not-set-up'), '--beacon-url', 'http://127.0.0.1:9', ...network]
+
+      const { status, stdout, stderr } = await openpools(['run', ...settings, ...flags])
+
+      assert.equal(status, 1)
+      assert.match(stdout + stderr, /"openpools init\\?"/)
+    })
+  }
+
   it('does not repeat a rejected URL that may contain a secret', async () => {
     const fromFlag = await openpoolsShared(['run', '--rpc-url', 'wss://node.example/v3/made-up-key'])
     const fromEnv = await openpoolsShared(['run'], { OPENPOOLS_BEACON_URL: 'https://me:made-up-key@node.example' })
