@@ -166,6 +166,13 @@ describe('the operator’s status page', {
     assert.equal(await page.getByRole('table', { name: /pool 1$/ }).count(), 0)
   })
 
+  it('says who caused a finding only if that is known', async () => {
+    status = { ...NOT_READY, findings: [mockFinding(), mockFinding({ title: 'no relay yet', blame: 'unknown' })] }
+    await waitForText('no relay yet')
+
+    assert.equal(await page.getByText('Caused by').count(), 1)
+  })
+
   it('counts all kinds of duties', async () => {
     await openDetails()
     await page.getByRole('row', { name: 'Sync messages 7 0 6 of 7' }).waitFor()

@@ -48,7 +48,11 @@ function renderFindingsPage(): string {
   const sections = Object.entries(FINDINGS).flatMap(([code, { meaning, blame, stops, advice }]) => [
     renderCodeHeading(code, 2),
     meaning,
-    renderFacts({ 'What to do': advice, 'Caused by': BLAME_LABELS[blame], Stops: stops.join(', ') || 'nothing' }),
+    renderFacts({
+      'What to do': advice,
+      ...(blame !== 'unknown' && { 'Caused by': BLAME_LABELS[blame] }),
+      Stops: stops.join(', ') || 'nothing',
+    }),
   ])
   const about =
     'What `openpools status`, `openpools doctor` and the status page can report about a running operator. A finding that stops the lease lets a [standby](../larger-setups.md) without one take over.'
@@ -59,7 +63,7 @@ function renderMissedDutiesPage(): string {
   const sections = Object.entries(MISSED_DUTY_REASONS).flatMap(([code, { short, blame, long }]) => [
     renderCodeHeading(code, 2),
     long,
-    renderFacts({ 'Shown as': short, 'Caused by': BLAME_LABELS[blame] }),
+    renderFacts({ 'Shown as': short, ...(blame !== 'unknown' && { 'Caused by': BLAME_LABELS[blame] }) }),
   ])
   const about =
     'The log and `openpools status --verbose` name a reason for each missed duty. A duty that fails because an earlier duty has failed gets the reason of the earlier duty.'

@@ -45,7 +45,7 @@ function formatFinding(
   return [
     '',
     ...wrap(label.padEnd(LABEL_COLUMNS), capitalize(title)),
-    ...formatRow('Caused by', BLAME_LABELS[blame]),
+    ...(blame === 'unknown' ? [] : formatRow('Caused by', BLAME_LABELS[blame])),
     ...formatRow('Cause', cause),
     ...effects.flatMap((effect) => formatRow('Effect', effect)),
     ...formatRow('Advice', advice),

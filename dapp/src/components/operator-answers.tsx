@@ -20,7 +20,7 @@ export function FindingCard({ finding }: { readonly finding: Finding }) {
     <section class={`card finding ${severity}`}>
       <h2>{`${label}: ${title}`}</h2>
       <dl class="answers">
-        <Fact name="Caused by">{BLAME_LABELS[blame]}</Fact>
+        {blame !== 'unknown' && <Fact name="Caused by">{BLAME_LABELS[blame]}</Fact>}
         <Fact name="Cause">{cause}</Fact>
         <Fact name="Advice">{advice}</Fact>
       </dl>

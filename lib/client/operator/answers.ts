@@ -19,10 +19,9 @@ import type {
 export const toSentences = (...phrases: readonly string[]): string =>
   phrases.map((phrase) => `${capitalize(phrase).replace(/\.$/, '')}.`).join(' ')
 
-export const BLAME_LABELS: Readonly<Record<Blame, string>> = {
+export const BLAME_LABELS: Readonly<Record<Exclude<Blame, 'unknown'>, string>> = {
   machine: 'this machine',
   cluster: 'other members',
-  unknown: 'unknown',
 }
 
 /** Returns the findings that need attention, the critical ones first. */

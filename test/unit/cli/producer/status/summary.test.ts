@@ -77,6 +77,12 @@ describe('formatSummary', () => {
     assertFits(createStatus(Array(200).fill(listIds(7, 2)), { findings: Array(30).fill(finding) }), 56)
   })
 
+  it('says who caused a finding only if that is known', () => {
+    const findings = [mockFinding({ blame: 'machine' }), mockFinding({ blame: 'unknown' })]
+
+    assert.deepEqual(toText(createStatus([[]], { findings })).match(/Caused by \w+/g), ['Caused by this'])
+  })
+
   it('names the silent members', () => {
     assert.match(toText(healthy), /^All is well.* Pool 1 13 of 16 signing, 11 needed\. Missing: producers 6, 9, 12\./)
   })
