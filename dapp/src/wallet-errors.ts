@@ -1,4 +1,8 @@
 import { explainError } from '#client/refusals.ts'
+import { findWrappedError } from '#rpc/revert.ts'
+
+/** Shown while the page waits for a wallet, because a locked one may neither open a window nor report an error. */
+export const UNLOCK_HINT = 'If no window opens, open your wallet and unlock it.'
 
 /** The error codes of wallets: EIP-1193, EIP-3326 (4902), and JSON-RPC with EIP-1474 (the negative ones). */
 export const WALLET_ERROR = {
@@ -60,6 +64,23 @@ export function isRefusedUnsigned(error: unknown): boolean {
   return isRefused || isDeclined(error) || isUnsupported(error)
 }
 
+/** A wallet, its connector and its node may each wrap an error. */
+const MAX_WRAPPERS = 3
+
+/**
+ * Returns the innermost reason in a wallet's error, and any other error unchanged. Use it only for display: a node's
+ * words must not decide whether a transaction counts as sent.
+ */
+function findReason(error: unknown, wrappers = MAX_WRAPPERS): unknown {
+  const { code, data } = Object(error)
+  if (typeof code !== 'number' || wrappers === 0) return error
+  if (typeof data === 'string' && data !== '' && !data.startsWith('0x'))
+    return { message: `${explainError(error)} (${data})` }
+
+  const inner = findWrappedError(error)
+  return inner?.message ? findReason({ code, message: inner.message, data: inner.data }, wrappers - 1) : error
+}
+
 /** Returns a message for the user about any error of a wallet, a node or a contract. */
 export function describeError(error: unknown): string {
   if (isDeclined(error)) return 'You declined in your wallet. Nothing was sent.'
@@ -68,8 +89,8 @@ export function describeError(error: unknown): string {
   const code = getErrorCode(error)
 
   if (code === WALLET_ERROR.transactionRejected) {
-    return `Your wallet’s node rejected the transaction: ${explainError(error)}`
+    return `Your wallet’s node rejected the transaction: ${explainError(findReason(error))}`
   }
 
-  return MESSAGES.get(code) ?? explainError(error)
+  return MESSAGES.get(code) ?? explainError(findReason(error))
 }

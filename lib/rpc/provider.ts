@@ -2,7 +2,7 @@ import { AbiCoder, type Eip1193Provider, isError, JsonRpcProvider } from 'ethers
 import { keepAfterReceipts } from './after-receipt.ts'
 import { ChainError } from './errors.ts'
 import { parseQuantity } from './quantity.ts'
-import { findRpcError, isRevert, isTransient, toRefusedError } from './revert.ts'
+import { findRpcError, findWrappedError, isRevert, isTransient, toRefusedError } from './revert.ts'
 import { sleep } from './sleep.ts'
 
 /** Sends requests of JSON-RPC to a node. Every failure is a `ChainError`. */
@@ -105,10 +105,7 @@ export class NodeProvider extends JsonRpcProvider {
 export const createWalletTransport = (wallet: Eip1193Provider): Transport => ({
   request: (method, params) =>
     wallet.request({ method, params: [...params] }).catch((error: unknown) => {
-      // MetaMask says "Internal JSON-RPC error", and has the node's own error inside.
-      const { data } = Object(error)
-      const inner = [data?.originalError, data?.cause, data].find((candidate) => typeof candidate?.message === 'string')
-      throw toRefusedError(method, inner ?? Object(error))
+      throw toRefusedError(method, findWrappedError(error) ?? Object(error))
     }),
 })
 

@@ -47,6 +47,12 @@ export function findRpcError(thrown: unknown): RpcError | undefined {
   return error ?? info?.error
 }
 
+/** Returns the node's own error from inside a wallet's. MetaMask itself says only "Internal JSON-RPC error". */
+export function findWrappedError(error: unknown): RpcError | undefined {
+  const { data } = Object(error)
+  return [data?.originalError, data?.cause, data].find((candidate) => typeof candidate?.message === 'string')
+}
+
 /** Returns whether an error means that a call has reverted. */
 export function isRevert(thrown: unknown): boolean {
   const rpcError = findRpcError(thrown)

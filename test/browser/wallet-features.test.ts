@@ -161,6 +161,32 @@ describe('an optional wallet feature', {
     })
   }
 
+  /** How a user reaches each request that a locked wallet leaves unanswered. */
+  const PROMPTS: Readonly<Record<string, (tab: Tab) => Promise<void>>> = {
+    async eth_requestAccounts(tab) {
+      await tab.page.locator('.wallet').click()
+      await tab.button('Disconnect').click()
+      await tab.button('Connect').first().click()
+      await tab.button('Test Wallet').click()
+    },
+    async wallet_switchEthereumChain(tab) {
+      await setChain(tab, OTHER_CHAIN)
+      await tab.button('Switch to').first().click()
+    },
+    eth_signTypedData_v4: wrap,
+  }
+
+  for (const [method, openPrompt] of Object.entries(PROMPTS)) {
+    it(`the page says to unlock a wallet that does not answer ${method}`, async (t) => {
+      const tab = await open(t)
+      FAULTS.hangs(tab.wallet, method)
+
+      await openPrompt(tab)
+
+      await tab.waitForText('open your wallet and unlock it')
+    })
+  }
+
   it('a permit that is signed by the wrong key gives way to an approval', async (t) => {
     const tab = await open(t)
     tab.wallet.results.eth_signTypedData_v4 = () => Wallet.createRandom().signMessage('something else')

@@ -3,12 +3,13 @@ import type { ComponentChildren } from 'preact'
 import { getChainName } from '../format.ts'
 import { needsWallet, pageChainId, readsPublicNode, store } from '../state.ts'
 import { connection, switchChain } from '../wallet.ts'
-import { describeError } from '../wallet-errors.ts'
+import { describeError, UNLOCK_HINT } from '../wallet-errors.ts'
 import { chooseWallet } from './wallet-button.tsx'
 
 /** A button that connects a wallet. If a wallet is connected, the button switches it to the page's chain. */
 export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: boolean }) {
   const failure = useSignal('')
+  const isWaiting = useSignal(false)
   const wallet = connection.value
   const chainId = pageChainId.value
   const needsSwitch = wallet !== undefined && chainId !== undefined
@@ -17,9 +18,15 @@ export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: 
     event.preventDefault()
     failure.value = ''
     if (!needsSwitch) return chooseWallet()
-    switchChain(wallet, chainId, store.settings.value?.walletRpcUrl).catch((error: unknown) => {
-      failure.value = describeError(error)
-    })
+
+    isWaiting.value = true
+    switchChain(wallet, chainId, store.settings.value?.walletRpcUrl)
+      .catch((error: unknown) => {
+        failure.value = describeError(error)
+      })
+      .finally(() => {
+        isWaiting.value = false
+      })
   }
 
   return (
@@ -32,6 +39,7 @@ export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: 
       <button type="submit" class={isSecondary ? undefined : 'main'} onClick={onClick}>
         {needsSwitch ? `Switch to ${getChainName(chainId)}` : 'Connect a wallet'}
       </button>
+      {isWaiting.value && <p class="note">{UNLOCK_HINT}</p>}
       <p class="error" role="status">
         {failure.value}
       </p>

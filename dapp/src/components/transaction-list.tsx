@@ -5,6 +5,7 @@ import { shortenAddress } from '../format.ts'
 import { needsWallet, readsPublicNode } from '../state.ts'
 import { dismiss, isOpen, type Stage, type Transaction, transactions } from '../transactions.ts'
 import { connection } from '../wallet.ts'
+import { UNLOCK_HINT } from '../wallet-errors.ts'
 import { TransactionLink } from './links.tsx'
 
 const STEPS = ['Confirm in wallet', 'Pending', 'Done'] as const
@@ -37,10 +38,10 @@ function getMessage({ action, figure, stage, error, sent }: Transaction, isLate:
     return 'Connect your wallet on this page’s chain to see the result.'
   if (stage === 'preparing' && action === 'proveBalances')
     return 'Building the proof. Your wallet will then ask you to confirm.'
-  if (!isLate) return ''
+  if (!isLate) return stage === 'pending' ? '' : UNLOCK_HINT
   return stage === 'pending'
     ? 'It is still pending. Its fee may be low, or your Safe needs more signatures. Do not send it again: it stays valid, even if you dismiss it here.'
-    : 'Your wallet has not responded. If it shows neither a request nor a transaction, dismiss this.'
+    : 'Your wallet has not responded. Open and unlock it. If it shows neither a request nor a transaction, dismiss this.'
 }
 
 function TransactionItem({ transaction }: { readonly transaction: Transaction }) {

@@ -1,4 +1,4 @@
-import { signal } from '@preact/signals'
+import { signal, useSignal } from '@preact/signals'
 import { useRef } from 'preact/hooks'
 import { shortenAddress } from '../format.ts'
 import { isWrongChain, store } from '../state.ts'
@@ -14,7 +14,7 @@ import {
   wallets,
   watchAsset,
 } from '../wallet.ts'
-import { describeError } from '../wallet-errors.ts'
+import { describeError, UNLOCK_HINT } from '../wallet-errors.ts'
 import { NoWallet } from './no-wallet.tsx'
 
 const TOKENS = [
@@ -34,25 +34,23 @@ export function chooseWallet(): void {
 
 export function WalletButton() {
   const dialog = useRef<HTMLDialogElement>(null)
+  const isWaiting = useSignal(false)
 
-  const choose = async (wallet: Wallet) => {
+  const waitForWallet = async (request: Promise<void>) => {
     errorMessage.value = undefined
+    isWaiting.value = true
 
     try {
-      await connect(wallet)
-      dialog.current?.close()
+      await request
     } catch (error) {
       errorMessage.value = describeError(error)
+    } finally {
+      isWaiting.value = false
     }
   }
 
-  const addToken = async (wallet: Connection, token: Token) => {
-    try {
-      await watchAsset(wallet, token)
-    } catch (error) {
-      errorMessage.value = describeError(error)
-    }
-  }
+  const choose = (wallet: Wallet) => waitForWallet(connect(wallet).then(() => dialog.current?.close()))
+  const addToken = (wallet: Connection, token: Token) => waitForWallet(watchAsset(wallet, token))
 
   const closeAndDisconnect = () => {
     dialog.current?.close()
@@ -98,6 +96,7 @@ export function WalletButton() {
             ))}
           </div>
         )}
+        {isWaiting.value && <p class="note">{UNLOCK_HINT}</p>}
         <p class="error" role="status">
           {errorMessage.value}
         </p>
