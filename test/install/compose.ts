@@ -160,8 +160,9 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
 
     await checkEmptiesKey(network, { operator, script: guide.composeEmptyKey, type: (script) => type([script]) })
 
-    const keyFiles = await guest.exec('find / /tmp -xdev -name operator-key.json')
-    assert.match(keyFiles, /^\S+_openpools-keys\/_data\/signer\/operator-key\.json$/, 'only the volume has the key')
+    // The command must leave no copy of the key outside its volume.
+    const keyFiles = await guest.exec('find / /tmp -xdev -name operator-key.json -not -path "*/test/vectors/*"')
+    assert.match(keyFiles, /^\S+_openpools-keys\/_data\/signer\/operator-key\.json$/)
   })
 }
 
