@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import type { Finding } from '#client/operator/status.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
 import { RUNNING } from '#operator/app/health/health.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { FaultInjector, type FaultMode, getMarker } from '#test/support/faults/injector.ts'
@@ -13,6 +14,7 @@ import { type Expectation, ROWS } from '#test/support/faults/rows.ts'
 import { startVictim, type Victim } from '#test/support/faults/victim.ts'
 import { startRedis, WITHOUT_REDIS } from '#test/support/processes/redis.ts'
 import { RunningCluster } from '#test/support/processes/running-cluster.ts'
+import { Accounting__factory, Clusters__factory } from '#typechain/index.ts'
 
 const SLOT_SECONDS = 2
 const SLOTS_PER_EPOCH = 4
@@ -27,6 +29,9 @@ const TIMEOUT_SLOTS = Math.ceil(15 / SLOT_SECONDS)
 const STALLED_STATE_SLOTS = Math.ceil(240 / SLOT_SECONDS)
 /** More than a term and its rotation. */
 const MAX_WAIT_SLOTS = 100
+/** In this time, a healthy operator fills a draw and completes a balance proof. */
+const UPKEEP_SLOTS = 50
+const BALANCE_REQUEST = 'client eth_getBalance'
 /** One row of each group is injected at a time. */
 const GROUPS = [/^(signer-)?client /, /^beacon /, /^(signer|disk) /]
 /** How the operator words a request that gets no answer, by its target. */
@@ -207,6 +212,50 @@ async function assertHarmless(t: TestContext, lane: Lane, kinds: readonly string
   )
 }
 
+/** Returns a function that lists the kinds of upkeep that the chain has seen since now. */
+async function watchUpkeep(t: TestContext, { cluster }: Lane): Promise<() => Promise<readonly string[]>> {
+  const provider = await connectProvider(cluster.parts.chain.executionUrl)
+  t.after(() => provider.destroy())
+
+  const fromBlock = await provider.getBlockNumber()
+  const topics = {
+    draw: Clusters__factory.createInterface().getEvent('DrawFilled').topicHash,
+    proof: Accounting__factory.createInterface().getEvent('BalanceProofCompleted').topicHash,
+  }
+
+  return async () => {
+    const logs = await provider.getLogs({ fromBlock, topics: [Object.values(topics)] })
+    return Object.entries(topics).flatMap(([work, topic]) => (logs.some((log) => log.topics[0] === topic) ? work : []))
+  }
+}
+
+/** Without its balance, an operator could spend the reserve for check-ins on upkeep. Its own work must not stop. */
+async function testUnknownBalance(t: TestContext, lane: Lane): Promise<void> {
+  const { injector } = lane
+  await recover(lane)
+  injector.inject(BALANCE_REQUEST)
+  t.after(() => injector.repair(BALANCE_REQUEST))
+  // Work that was under way proves nothing.
+  await within(lane, NOTICE_SLOTS, () => false)
+
+  const listStuck = await watchWork(lane)
+  const listUpkeep = await watchUpkeep(t, lane)
+
+  await t.test('draws and balance proofs stop', async () => {
+    await within(lane, UPKEEP_SLOTS, () => false)
+
+    assert.deepEqual(await listUpkeep(), [])
+  })
+
+  await t.test('attestations, blocks and check-ins continue', async () => {
+    // A ceremony needs a draw.
+    const listMissing = async () => (await listStuck()).filter((work) => work !== 'ceremony')
+    await within(lane, MAX_WAIT_SLOTS, async () => (await listMissing()).length === 0)
+
+    assert.deepEqual(await listMissing(), [])
+  })
+}
+
 describe('the fault matrix', { concurrency: true, skip: WITHOUT_REDIS, timeout: 7_200_000 }, () => {
   for (const mode of (['fails', 'hangs'] as const).filter((each) => each.includes(FAULT_MODE))) {
     it(`a request that ${mode}`, { concurrency: 1 }, async (t) => {
@@ -260,6 +309,9 @@ describe('the fault matrix', { concurrency: true, skip: WITHOUT_REDIS, timeout: 
       await testRows(kinds, await tryTogether(lane, kinds))
       await t.test('the others are harmless', (row) => assertHarmless(row, lane, selectRows(mode, 'harmless')))
       await testRows(selectRows(mode, 'either', 'either after a restart'))
+      // This comes last, because upkeep backs off for many epochs afterwards.
+      if (kinds.includes(BALANCE_REQUEST))
+        await t.test('without the gas balance', (row) => testUnknownBalance(row, lane))
       await t.test('no request was made that lacks a row', () => {
         assert.deepEqual(
           [...injector.seen].filter((kind) => !(kind in ROWS)),
