@@ -28,7 +28,7 @@ type Recovery = Pick<KeysRequest, 'dataDir' | 'passwordFile' | 'count'>
 type KeyFile = { readonly path: string; readonly open: (password: string) => unknown }
 
 const PASSWORD_ADVICE =
-  'If "init" created the password, move that file away, and run this command again. Otherwise pass your own --password-file'
+  'If "init" created the password, move that file away, and run this command again. Otherwise pass the --password-file that the keys were created with, or recover into an empty data directory'
 
 function createBadFileError(path: string, cause: KeyFileError): KeyFileError {
   const problem = isPresent(path) ? 'is damaged, or belongs to other keys' : 'is missing'
@@ -94,15 +94,17 @@ function createPasswordError({ dataDir, passwordFile }: Recovery): KeyFileError 
 }
 
 /**
- * Checks that all remaining keys belong to the phrase and can be opened. Only then does it restore a lost password
- * file. It takes no lock, and reads neither shares nor slashing protection records.
+ * Checks that the first remaining producer comes from the phrase, and that all keys can be opened. Only then does it
+ * restore a lost password file. It takes no lock, and reads neither shares nor slashing protection records.
  * @throws KeyFileError BAD_PHRASE, BAD_PASSWORD, WRONG_PASSWORD or BAD_FILE, without having written anything.
  */
 export async function prepareRecovery(recovery: Recovery, phrase: RecoveryPhrase): Promise<void> {
   const { dataDir, passwordFile, count } = recovery
   const missingDirs = listMissingProducers(dataDir, count).map((number) => getProducerDir(dataDir, number))
   const dirs = [...new Set([...listProducerDirs(dataDir), ...missingDirs])]
-  for (const dir of dirs) assertSamePhrase(dir, readRemainingOperator(dir), phrase, getProducerNumber(dataDir, dir))
+  // Later producers may have been merged in from another operator, and then have a phrase of their own.
+  const [first] = dirs.filter(hasKeys).map((dir) => ({ dir, operator: readRemainingOperator(dir) }))
+  if (first !== undefined) assertSamePhrase(first.dir, first.operator, phrase, getProducerNumber(dataDir, first.dir))
 
   const files = dirs.flatMap(listKeptFiles)
   const failures = await listFailures(files, readRemainingPassword(passwordFile) ?? phrase.password)

@@ -132,6 +132,7 @@ const FILE_FAULTS: Readonly<Record<string, (path: string) => void>> = {
 }
 const RECOVERABLE: Readonly<Record<string, () => unknown>> = {
   'all keys are there': () => {},
+  'the second producer was merged in from another phrase': () => copyFrom(foreignWithSamePassword, 'producers/2'),
   'the directory is gone': () => remove('.'),
   'the access key is missing': () => remove('signer-access.key'),
   'the slashing protection database is missing': () => remove('signer/protection.sqlite'),
@@ -163,7 +164,11 @@ for (const hasPassword of [true, false]) {
           apply(path)
 
           const namesOtherKeys = path.endsWith('manifest.json') && fault === 'from another phrase'
-          await assertRefuses(namesOtherKeys ? 'do not come from this recovery phrase' : join(dataDir, path))
+          // Only the first producer has to come from the phrase. Another one's keys then contradict its manifest.
+          const mismatch = path.startsWith('producers')
+            ? 'belongs to other keys'
+            : 'do not come from this recovery phrase'
+          await assertRefuses(namesOtherKeys ? mismatch : join(dataDir, path))
 
           copyFrom(backup, path)
           await assertRecovers()
