@@ -66,19 +66,25 @@ export function isRefusedUnsigned(error: unknown): boolean {
 
 /** A wallet, its connector and its node may each wrap an error. */
 const MAX_WRAPPERS = 3
+/** The message of a wrapper that has nothing to say itself. */
+const GENERIC_MESSAGE = /^internal (json-rpc )?error\.?$/i
 
 /**
- * Returns the innermost reason in a wallet's error, and any other error unchanged. Use it only for display: a node's
+ * Returns a wallet's error with the reasons inside it, and any other error unchanged. Use it only for display: a node's
  * words must not decide whether a transaction counts as sent.
  */
 function findReason(error: unknown, wrappers = MAX_WRAPPERS): unknown {
-  const { code, data } = Object(error)
+  const { code, data, message = '' } = Object(error)
   if (typeof code !== 'number' || wrappers === 0) return error
   if (typeof data === 'string' && data !== '' && !data.startsWith('0x'))
     return { message: `${explainError(error)} (${data})` }
 
   const inner = findWrappedError(error)
-  return inner?.message ? findReason({ code, message: inner.message, data: inner.data }, wrappers - 1) : error
+  if (!inner?.message) return error
+
+  // Either message can be the useful one: a hardware wallet wraps a bare status code in its advice.
+  const reasons = new Set([message, inner.message].filter((text) => text && !GENERIC_MESSAGE.test(text)))
+  return findReason({ code, message: [...reasons].join(': ') || message, data: inner.data }, wrappers - 1)
 }
 
 /** Returns a message for the user about any error of a wallet, a node or a contract. */

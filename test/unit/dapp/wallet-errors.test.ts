@@ -25,6 +25,14 @@ describe('describeError', () => {
       assert.equal(describeError(wrap(data)), INTERNAL))
   }
 
+  for (const inner of ['UNKNOWN_ERROR (0x6511)', INTERNAL]) {
+    it(`keeps the wallet’s own advice if the error inside says "${inner}"`, () => {
+      const error = { code: -32_603, message: 'Unlock your device', data: { cause: { message: inner } } }
+
+      assert.match(describeError(error), /^Unlock your device/)
+    })
+  }
+
   it('returns if an error contains itself', () => {
     const error = wrap(undefined)
     error.data = error
