@@ -108,6 +108,15 @@ describe('A balance proof of 1,250 pools', () => {
     assert.deepEqual(fixture.labels(), [])
   })
 
+  it('is not started while the operator cannot read its balance', async (t) => {
+    const fixture = createDueProof(t, 1n).start(1)
+    fixture.isBalanceUnknown = true
+
+    await fixture.turns(1)
+
+    assert.deepEqual(fixture.labels(), [])
+  })
+
   it('is started in the epoch after the price has fallen, however long it was high', async (t) => {
     const fixture = createDueProof(t, 40n).start(1)
     await fixture.follow(DUE_EPOCH + 9)

@@ -8,6 +8,7 @@ import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } fr
 import { DEFAULT_OPERATOR_FUNDING } from '#contracts/transactions/funds.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
+import { ChainError } from '#rpc/errors.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { createGasFunds } from '#test/support/gas-funds.ts'
 import { partialMock } from '#test/support/mock.ts'
@@ -158,6 +159,8 @@ export class UpkeepFixture {
   validatorsFailure: Error | undefined
   epoch = 1_001 as Epoch
   isStateGone = false
+  /** Whether the execution client fails to return the operator's balance. */
+  isBalanceUnknown = false
   /** Beacon nodes have dropped the states of snapshots before this time (seconds). */
   statesFrom = 0
   poolEther = 0n
@@ -313,7 +316,10 @@ export class UpkeepFixture {
         proveValidatorBalance: async () => undefined,
       },
       getGasPrice: async () => this.baseFee,
-      getGasFunds: async () => createGasFunds({ balance: this.wallet, baseFee: this.baseFee, spent: this.spent }),
+      getGasFunds: async () => {
+        if (this.isBalanceUnknown) throw new ChainError('REFUSED', 'eth_getBalance is not allowed')
+        return createGasFunds({ balance: this.wallet, baseFee: this.baseFee, spent: this.spent })
+      },
       maxExitFee: this.maxExitFee,
       mayDeposit: () => this.mayDeposit,
       log: this.log,

@@ -57,6 +57,16 @@ describe('the upkeep of a draw whose seed is of epoch 999', () => {
     assert.deepEqual(fixture.labels(), ['clusters.draw'])
   })
 
+  it('does not draw while the operator cannot read its balance', async () => {
+    startWithPendingDraw()
+    fixture.epoch = SEED_IS_FINAL
+    fixture.isBalanceUnknown = true
+
+    await fixture.blocks(1)
+
+    assert.deepEqual(fixture.labels(), [])
+  })
+
   it('halves the candidates to 64 if a draw among more than 100 runs out of gas', async () => {
     startWithPendingDraw()
     fixture.epoch = SEED_IS_FINAL
