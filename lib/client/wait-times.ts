@@ -148,7 +148,7 @@ export function estimateProofPeriod(
 }
 
 /**
- * Estimates when a request can be claimed.
+ * Estimates when a request can be claimed. Do not show the result during a slashing pause, when no request is paid.
  * @example
  * const waits = await estimateWaits(network, view, overview)
  * for (const request of await getWithdrawalRequests(view, overview, account)) {

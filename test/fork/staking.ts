@@ -2,6 +2,8 @@
 // file. Paste the export line that `npm run dev` or `npm start` prints, and run:
 //
 //   npx hardhat test test/fork/staking.ts
+//
+// The first run compiles the contracts, which takes about a minute. This file also works with `--no-compile`.
 import { expect } from 'chai'
 import { JsonRpcProvider, parseEther } from 'ethers'
 import { network } from 'hardhat'
