@@ -459,7 +459,10 @@ describe('the page', {
         [{ code: -32_003 }, 'rejected the transaction: Some reason'],
         [{ code: -32_005 }, 'is limiting requests'],
         [{ code: -32_603, data: { originalError: { code: 4100 } } }, 'has not authorized this page'],
-        [{ code: -32_603, data: { code: -32_000, message: 'nonce too high' } }, 'The error: nonce too high'],
+        [
+          { code: -32_603, message: 'Internal JSON-RPC error.', data: { code: -32_000, message: 'nonce too high' } },
+          'The error: nonce too high',
+        ],
       ] as const) {
         tab.wallet.errors.eth_sendTransaction = { message: 'Some reason', ...error }
         await tab.button('Stake 1 ETH').click()
