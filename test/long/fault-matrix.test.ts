@@ -269,9 +269,9 @@ describe('the fault matrix', { concurrency: true, skip: WITHOUT_REDIS, timeout: 
       const started = Promise.withResolvers<Victim>()
       const isActive = cluster.start({
         producers: [4],
-        // Few, so that the pool proposes often. With fewer, an epoch's last slot can hold over a third of the stake.
-        // Finality is then late by chance, and rotations wait for it.
-        chainValidators: 11,
+        // Few, so that the pool proposes often. With fewer, the pool and an epoch's last slot can hold over a third of
+        // the stake. A fault that silences the pool then delays finality, and the signer's refusals hide that fault.
+        chainValidators: 19,
         slotSeconds: SLOT_SECONDS,
         choices: { term: 4n, checkInValidity: 60n },
         async start(operator, network) {
