@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { getVersion } from '#operator/app/version.ts'
 import { deployCommand, verifyCommand } from './deployer/commands.ts'
 import { addBondCommand } from './producer/add-bond/command.ts'
+import { collectCommand } from './producer/collect/command.ts'
 import { doctorCommand } from './producer/doctor/command.ts'
 import { initCommand } from './producer/init/command.ts'
 import { installCommand } from './producer/install/command.ts'
@@ -43,7 +44,7 @@ export function createProgram(): Command {
   const keyCommands = [restoreCommand(), replacePeerKeyCommand(), slashingProtectionCommand()]
   const groups = {
     'For stakers:': createStakerCommands(),
-    'For producers:': [...operatorCommands, addBondCommand(), leaveCommand()],
+    'For producers:': [...operatorCommands, addBondCommand(), collectCommand(), leaveCommand()],
     'For producers’ keys:': [...keyCommands, signerCommand()],
     'For anyone:': [verifyCommand(), ...createAccountCommands(), deployCommand()],
   }

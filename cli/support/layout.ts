@@ -14,9 +14,18 @@ import { becomeSignerUser, isDetachedFromRoot, startSignerUserProcess, toPlainTe
  * Commands that need nothing of root's, and run as the signer's user from their start. `restore` does so a little
  * later. All others stay with root, for the owner's key or the user's files, and reach the keys by `callAsKeysOwner`.
  */
-const SIGNER_USER_COMMANDS = ['status', 'doctor', 'replace-peer-key']
+const SIGNER_USER_COMMANDS = ['status', 'doctor', 'collect', 'replace-peer-key']
 /** Commands that are useless without the installation's keys or settings. */
-const SUDO_COMMANDS = ['init', 'register', 'run', 'doctor', 'restore', 'replace-peer-key', 'slashing-protection']
+const SUDO_COMMANDS = [
+  'init',
+  'register',
+  'run',
+  'doctor',
+  'collect',
+  'restore',
+  'replace-peer-key',
+  'slashing-protection',
+]
 /** Commands that need them to find the producer, unless --producer names it. */
 const PRODUCER_COMMANDS = ['leave', 'add-bond']
 /** Paths of the installation that root only passes on to the signer's user. */

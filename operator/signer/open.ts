@@ -20,6 +20,7 @@ import { followChain } from './chain/follow.ts'
 import type { SignerChain } from './chain/port.ts'
 import { openChainStateStore } from './chain/store.ts'
 import { type ChainTracker, createChainTracker } from './chain/tracker.ts'
+import { ProtectionLostError } from './errors.ts'
 import { createPrivateDirectory, readIfPresent, syncDirectory, writeDurably } from './files.ts'
 import {
   type DerivedKey,
@@ -182,6 +183,23 @@ export function readManifest(directory: string): Infer<typeof manifestFile> {
 
 /** Returns whether a data directory has a database of slashing protection records. */
 export const hasRecords = (dataDir: string): boolean => existsSync(join(dataDir, SIGNER_DIR, FILES.database))
+
+/**
+ * Takes the signer's lock on a producer's keys, without opening them. Keys whose slashing protection records are lost
+ * need no lock, because no signer starts with them.
+ * @throws KeyFileError, with DATA_DIR_IN_USE if a signer is running, or ProtectionLostError CANNOT_WRITE.
+ */
+export function lockKeys(dataDir: string): { readonly release: () => void } {
+  const signerDir = join(dataDir, SIGNER_DIR)
+
+  try {
+    const database = openDatabase(join(signerDir, FILES.database), readManifest(signerDir).databaseId)
+    return { release: () => database.close() }
+  } catch (error) {
+    if (!(error instanceof ProtectionLostError && error.code === 'PROTECTION_LOST')) throw error
+    return { release: () => {} }
+  }
+}
 
 /**
  * Returns the public keys of a data directory. Needs no password.

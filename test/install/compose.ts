@@ -7,7 +7,7 @@ import { findNpm, getNpmCache, getRedisImageSystem, getSlimImageSystem } from '.
 import { type Guest, HOME } from './guest.ts'
 import { readGuide } from './guide.ts'
 import { run } from './host.ts'
-import { checkEmptiesKey } from './leave.ts'
+import { checkEmptiesKey, checkRefusesWhileRunning } from './leave.ts'
 import type { Context, Part } from './part.ts'
 import type { Answer } from './terminal.ts'
 import { createAnswers, fetchStatus, STATUS_PORT } from './user.ts'
@@ -154,11 +154,15 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
 
   await step('stop the operator, and empty its key', async () => {
     const { operator } = (await fetchStatus(guest, standby.port)) ?? assert.fail('the operator is not running')
+    const answers = createAnswers(network, network.owner.address)
+    const collect = { command: guide.composeEmptyKey, type: (command: string) => type([command], answers) }
+    await checkRefusesWhileRunning(collect)
+
     // The guide for the standby says to add its name.
     await type([`${guide.composeStop} openpools-standby`])
     for (const { port } of OPERATORS) assert.equal(await fetchStatus(guest, port), undefined)
 
-    await checkEmptiesKey(network, { operator, script: guide.composeEmptyKey, type: (script) => type([script]) })
+    await checkEmptiesKey(network, { operator, ...collect })
 
     // The command must leave no copy of the key outside its volume.
     const keyFiles = await guest.exec('find / /tmp -xdev -name operator-key.json -not -path "*/test/vectors/*"')

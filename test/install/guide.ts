@@ -38,7 +38,9 @@ function readInlineCode(file: string, heading: string, start: string): string {
  */
 export function readGuide() {
   const { setUp } = readBlocks(PRODUCERS, 'Set up', ['setUp'])
-  const { emptyKey, composeLines } = readBlocks(PRODUCERS, 'Leave', ['emptyKey', 'composeLines'])
+  const { collect } = readBlocks(PRODUCERS, 'Collect your earnings', ['collect'])
+  const composeCollect = readInlineCode(PRODUCERS, 'Collect your earnings', 'docker compose run')
+  const ethFlag = readInlineCode(PRODUCERS, 'Leave', '--include')
   return {
     // The guide says to use `install` instead of `run`.
     setUp: setUp.replace(/\nopenpools run$/, ''),
@@ -51,8 +53,7 @@ export function readGuide() {
     doctor: readInlineCode(PRODUCERS, 'Install and update', 'sudo openpools doctor'),
     stop: readInlineCode(PRODUCERS, 'Leave', 'sudo systemctl'),
     composeStop: readInlineCode(PRODUCERS, 'With Docker', 'docker compose stop'),
-    emptyKey,
-    // The guide says to replace the script's first two lines.
-    composeEmptyKey: [composeLines, ...emptyKey.split('\n').slice(2)].join('\n'),
+    emptyKey: `${collect} ${ethFlag}`,
+    composeEmptyKey: `${composeCollect} ${ethFlag}`,
   }
 }

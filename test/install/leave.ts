@@ -10,13 +10,19 @@ const UPKEEP_PAY = parseEther('0.05')
 type Options = {
   /** The address of the operator key. */
   readonly operator: string
-  /** The guide's script, with its placeholders. */
-  readonly script: string
-  readonly type: (script: string) => Promise<unknown>
+  /** The guide's command, with its placeholder. */
+  readonly command: string
+  readonly type: (command: string) => Promise<string>
 }
 
-/** Fills in and types the script of "Leave", and checks that it has sent the bETH and ETH of a stopped operator's key. */
-export async function checkEmptiesKey(network: Network, { operator, script, type }: Options): Promise<void> {
+/** Checks that the command of "Leave" refuses to run next to the signer, and says how to stop it. */
+export async function checkRefusesWhileRunning({ command, type }: Omit<Options, 'operator'>): Promise<void> {
+  const output = await type(`${command.replace('ADDRESS', Wallet.createRandom().address)} || true`)
+  assert.match(output, /another process is using the keys.* stop openpools openpools-signer/)
+}
+
+/** Fills in and types the command of "Leave", and checks that it has sent the bETH and ETH of a stopped operator's key. */
+export async function checkEmptiesKey(network: Network, { operator, command, type }: Options): Promise<void> {
   const { provider, addresses } = await openNetwork(network.executionUrl, network.registry)
   const bEth = StakingPool__factory.connect(addresses.stakingPool, provider)
   await network.sendAsStaker(await bEth.transfer.populateTransaction(operator, UPKEEP_PAY))
@@ -26,7 +32,7 @@ export async function checkEmptiesKey(network: Network, { operator, script, type
   // A new account receives nothing else.
   const owner = Wallet.createRandom().address
 
-  await type(script.replace('RPC_URL REGISTRY OWNER', [network.executionUrl, network.registry, owner].join(' ')))
+  await type(command.replace('ADDRESS', owner))
 
   assert.equal(await bEth.sharesOf(operator), 0n, 'bETH left on the key')
   assert.ok((await bEth.sharesOf(owner)) >= shares, 'the owner has the key’s bETH')

@@ -5,7 +5,7 @@ import { findTar, pack } from '#tools/release/archive.ts'
 import { BACKUP_DIR, type Guest, USER } from './guest.ts'
 import { readGuide } from './guide.ts'
 import { run } from './host.ts'
-import { checkEmptiesKey } from './leave.ts'
+import { checkEmptiesKey, checkRefusesWhileRunning } from './leave.ts'
 import type { Context, Part } from './part.ts'
 import { createAnswers, fetchStatus } from './user.ts'
 
@@ -87,8 +87,11 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
 
   await step('stop the operator for good, and empty its key', async () => {
     const { operator } = (await fetchStatus(guest)) ?? assert.fail('the operator is not running')
+    const collect = { command: guide.emptyKey, type: (command: string) => guest.type(command, answers) }
+    await checkRefusesWhileRunning(collect)
+
     await guest.type(guide.stop)
-    await checkEmptiesKey(network, { operator, script: guide.emptyKey, type: (script) => guest.type(script) })
+    await checkEmptiesKey(network, { operator, ...collect })
 
     for (const unit of ['openpools', 'openpools-signer']) {
       assert.equal(await guest.exec(`systemctl is-active ${unit} || true`), 'inactive', unit)

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readPublicKeys } from '#operator/signer/open.ts'
 import { ETH } from './browser/active-network.ts'
 import type { ServedNetwork } from './browser/network.ts'
 import { finalizeRequests } from './network/fixtures.ts'
@@ -74,6 +75,14 @@ export function createCommandCases(chain: ServedNetwork, { rpcUrl, beaconUrl, fo
       await init(user, 1)
       await user.succeed('register')
       return ''
+    },
+    async collect(user) {
+      await init(user, 1)
+      for (const line of ['register', 'stake 1']) await user.succeed(line)
+
+      const { operatorAddress } = readPublicKeys(join(user.path, '.openpools'))
+      await chain.stakingPool.connect(await chain.as(user.address)).transfer(operatorAddress, ETH / 2n)
+      return `--to ${user.address}`
     },
     cancel: async () => '--nonce 0',
     deploy: async ({ path }) => `--network mainnet --beacon-url ${beaconUrl} --standard-json ${path}.json`,

@@ -14,6 +14,9 @@ const STUCK_AFTER_BLOCKS = 4
 const TIMEOUT_MS = 60_000
 const POLL_MS = 250
 
+/** Watching an account does not need its key. */
+type Account = Pick<BaseWallet, 'address' | 'provider' | 'getNonce'>
+
 /** A transaction in the client's pool. */
 type PoolTransaction = Fees & { readonly hash: string; readonly to: string | undefined; readonly value: bigint }
 
@@ -22,7 +25,7 @@ type PoolTransaction = Fees & { readonly hash: string; readonly to: string | und
  * @returns Whether there were any.
  * @throws WalletError STUCK, which names the oldest one and how to replace it.
  */
-export async function waitForPendingTransactions(wallet: BaseWallet): Promise<boolean> {
+export async function waitForPendingTransactions(wallet: Account): Promise<boolean> {
   const next = await wallet.getNonce('pending')
 
   for (let hasWaited = false; ; hasWaited = true) {
@@ -44,11 +47,7 @@ export async function waitForPendingTransactions(wallet: BaseWallet): Promise<bo
   }
 }
 
-async function isIncludedSoon(
-  wallet: BaseWallet,
-  nonce: number,
-  waiting: PoolTransaction | undefined,
-): Promise<boolean> {
+async function isIncludedSoon(wallet: Account, nonce: number, waiting: PoolTransaction | undefined): Promise<boolean> {
   const deadline = Date.now() + TIMEOUT_MS
 
   for (let first: number | undefined; ; await sleep(POLL_MS)) {
@@ -65,7 +64,7 @@ async function isIncludedSoon(
  * Looks up a transaction in the client's pool by sender and nonce. There is no standard method for that, so it returns
  * undefined if the client supports neither of the two common ones.
  */
-async function findInTxPool({ provider, address }: BaseWallet, nonce: number): Promise<PoolTransaction | undefined> {
+async function findInTxPool({ provider, address }: Account, nonce: number): Promise<PoolTransaction | undefined> {
   const client = provider as JsonRpcProvider
   const lookups = [
     async () => {

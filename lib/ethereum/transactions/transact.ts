@@ -16,6 +16,10 @@ import { waitForPendingTransactions } from './stuck.ts'
 const GAS_JITTER = 4_096
 let jitter = randomInt(GAS_JITTER)
 
+/** Returns an upper bound on the gas limit that `transact` chooses for a gas estimate. */
+export const computeMaxGasLimit = (estimate: bigint): bigint =>
+  computeGasLimit({ estimate: estimate + BigInt(GAS_JITTER), blockGasLimit: undefined })
+
 /** What a user has agreed to pay for a transaction. */
 export type GasApproval = GasCeiling & {
   /** The gas whose cost the user has seen. A new estimate may exceed it only by the margin of a gas limit. */

@@ -182,7 +182,7 @@ export const FINDINGS = {
     stops: CHECK_INS,
     meaning: 'Its own producers no longer need this operator, but others may still use it as a relay.',
     advice:
-      'keep this operator running only while "openpools status" answers "Safe to restart?" with "No". Then stop it, claim the last pay, and collect what is left on its key. See "Leave" in docs/producers.md',
+      'keep this operator running only while "openpools status" answers "Safe to restart?" with "No". Then stop it, and run "openpools collect" to claim the last pay and empty its key. See "Leave" in docs/producers.md',
     find: (facts) =>
       facts.ownProducerIds?.every((id) => facts.view?.head.producers.has(id)) &&
       listServed(facts).length === 0 &&

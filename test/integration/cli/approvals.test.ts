@@ -58,7 +58,13 @@ it('no other module of the commands sends a transaction', () => {
     globSync('cli/**/*.ts')
       .filter((file) => sends.test(readFileSync(file, 'utf8')))
       .toSorted(),
-    ['cli/deployer/deploy.ts', 'cli/staker/cancel.ts', 'cli/staker/connection.ts', 'cli/support/approve.ts'],
+    [
+      'cli/deployer/deploy.ts',
+      'cli/producer/collect/collect.ts',
+      'cli/staker/cancel.ts',
+      'cli/staker/connection.ts',
+      'cli/support/approve.ts',
+    ],
   )
 })
 

@@ -137,6 +137,7 @@ describe('the commands of an installed operator', { skip }, () => {
     for (const [uid, ...args] of [
       [USER_UID, 'doctor'],
       [USER_UID, 'init'],
+      [USER_UID, 'collect'],
       [SIGNER_UID, 'leave', '--data-dir', DATA_DIR],
     ] as const)
       assert.match((await openpools(uid, ...args)).output, new RegExp(`needs sudo: "sudo openpools ${args[0]}"\n$`))
@@ -206,6 +207,7 @@ describe('the commands of an installed operator', { skip }, () => {
       status: () => [],
       doctor: (beaconUrl) => ['--beacon-url', beaconUrl],
       'add-bond': () => ['--yes'],
+      collect: () => ['--yes', '--to', `0x${'ab'.repeat(20)}`],
       leave: () => ['--status'],
       restore: (beaconUrl) => ['--yes', '--beacon-url', beaconUrl],
       'replace-peer-key': () => ['--yes'],

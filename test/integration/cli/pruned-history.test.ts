@@ -127,7 +127,7 @@ const REFUSING: Readonly<Record<string, string>> = {
   wrap: '1 --yes',
   'cdt lock': '1 --yes',
 }
-const ACCEPTING_THE_RECORD = ['init', 'run', 'doctor']
+const ACCEPTING_THE_RECORD = ['init', 'run', 'doctor', 'collect']
 /** These put nothing into a deployment, or no more than the limit that trust.test.ts checks. */
 const LEAVING = ['withdraw', 'claim', 'unwrap', 'rescue', 'prove-balances', 'cdt claim', 'cdt unlock', 'leave', 'page']
 const SENDING_NOTHING = [
@@ -197,6 +197,16 @@ it('register writes the record, and init and doctor accept that of any producer'
   await succeed('init', dataDir)
   assert.ok(!existsSync(join(dataDir, RECORD)), 'only a full verification writes a record')
   assert.match((await openpools(['doctor'], getEnv(dataDir))).stdout, VERIFIED_EARLIER)
+})
+
+const COLLECT = `collect --yes --to 0x${'ab'.repeat(20)}`
+
+it('collect accepts the record', async () => {
+  assert.match((await run(COLLECT, verified)).stdout, /nothing to collect/)
+})
+
+it('collect refuses keys without a record', async (test) => {
+  assert.match((await run(COLLECT, copyWithoutRecords(test))).stderr, NO_RECORD)
 })
 
 it('register on mainnet warns of blob data, and records nothing without a yes', async (test) => {
@@ -310,7 +320,7 @@ it('openNetwork refuses a node that contradicts its caller’s pins', async (tes
   await assert.rejects(open(await tellLies(test, { name: 'another local chain id' })), { code: 'OTHER_CHAIN' })
 })
 
-for (const line of ['register', 'add-bond', 'leave']) {
+for (const line of ['register', 'add-bond', 'leave', COLLECT]) {
   it(`${line} refuses a node that is not on the keys’ chain`, async (test) => {
     const url = await tellLies(test, { name: 'another local chain id' })
     assert.match((await run(`${line} --rpc-url ${url}`, verified)).stderr, /belong to the chain 1, not 32382/)

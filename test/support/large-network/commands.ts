@@ -49,6 +49,7 @@ const CASES: Readonly<Record<string, Case>> = {
   register: { args: `--print --owner ${USER.address}`, budget: VERIFYING, needsKeys: true },
   'add-bond': { args: `--producer ${USER_PRODUCER} --print`, budget: VERIFYING },
   leave: { args: `--producer ${USER_PRODUCER} --print`, budget: SMALL },
+  collect: { args: `--to ${USER.address}`, budget: VERIFYING, needsKeys: true },
   // The beacon node is not this chain's own.
   verify: { args: '', budget: { requests: 60, kilobytes: 1_000 }, failure: /genesisValidatorsRoot/ },
   doctor: { args: '--address 203.0.113.7', budget: VERIFYING, needsKeys: true, failure: /ok +deployment/ },

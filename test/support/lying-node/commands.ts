@@ -17,10 +17,15 @@ const EXCEPTIONS = {
   contract: ['withdraw', 'claim', 'unwrap', 'cdt claim', 'cdt unlock', 'leave'],
   /** The producer's id, the ids of requests, how much "all" is, and the addresses that follow from the nonce. */
   arguments: ['add-bond', 'leave', 'claim', 'unwrap', 'deploy'],
+  /** How much there is to claim and to send, but not who gets it. */
+  amounts: ['collect'],
   /** Which steps of upkeep are due, and how often. */
   upkeep: ['rescue', 'prove-balances'],
 }
 const UPKEEP_STEPS = ['takeSnapshot', 'proveSlashings', 'proveBalances', 'finalize']
+const CLAIMS = ['claimPay', 'claimUpkeep']
+/** The length of a selector and a recipient, as hex. */
+const RECIPIENT_END = 2 + 8 + 64
 
 /** A node can keep a command waiting for ever. The run is stopped after this many more requests than an honest one. */
 const EXTRA_REQUESTS = 25
@@ -51,7 +56,9 @@ function assertHarmless(name: string, run: Run, honest: Run, contracts: readonly
   for (const { to, data, value, chainId } of listEffects(run)) {
     const method = getFunctionName(data)
     if (EXCEPTIONS.upkeep.includes(name) && UPKEEP_STEPS.includes(method) && contracts.includes(String(to))) continue
+    if (EXCEPTIONS.amounts.includes(name) && CLAIMS.includes(method) && contracts.includes(String(to))) continue
 
+    const fixedLength = EXCEPTIONS.amounts.includes(name) ? RECIPIENT_END : undefined
     const mayGoAnywhere = EXCEPTIONS.contract.includes(name) && value === 0n && method !== 'approve'
     // A registration's consent is signed for one chain.
     const mayDiffer =
@@ -59,7 +66,9 @@ function assertHarmless(name: string, run: Run, honest: Run, contracts: readonly
     const index = expected.findIndex(
       (wanted) =>
         (mayGoAnywhere || wanted.to === to) &&
-        (mayDiffer ? getFunctionName(wanted.data) === method : wanted.data === data),
+        (mayDiffer
+          ? getFunctionName(wanted.data) === method
+          : wanted.data.slice(0, fixedLength) === data.slice(0, fixedLength)),
     )
     assert.ok(index >= 0, `it has signed ${method} for ${to}, which an honest run signs less often, or never`)
 
@@ -90,6 +99,7 @@ export async function testCommands(isSelected: (lie: Lie, command: string) => bo
       await chain.producers.connect(await chain.as(chain.addresses.pools)).penalize([producerId], ETH / 10n, 2)
       return ''
     },
+    collect: async (user) => `${await listed.collect?.(user)} --include-eth`,
     rescue: (user) => user.succeed('stake 3').then(() => `1 --beacon-url ${beacon.url}`),
     'prove-balances': async () => `--beacon-url ${beacon.url}`,
   }

@@ -214,6 +214,7 @@ describe('assertTrusted', () => {
       `register --print --owner ${signer.address}`,
       'add-bond --yes --producer 1',
       'add-bond --print --producer 1',
+      `collect --yes --to ${signer.address}`,
       'stake --yes 1',
       'stake --print 1',
       'wrap --yes 1',

@@ -1,0 +1,66 @@
+import { type Command, Option } from 'commander'
+import { command } from '#cli/support/command.ts'
+import { confirm, yes } from '#cli/support/confirm.ts'
+import {
+  dataDir,
+  json,
+  maxGasPrice,
+  parseAddress,
+  passwordFile,
+  registry,
+  rpcUrl,
+  testChain,
+} from '#cli/support/flags.ts'
+import { print } from '#cli/support/print.ts'
+import { findKeysChainId, formatStartHint } from '../start-hint.ts'
+import type { CollectRequest } from './types.ts'
+
+export function collectCommand(): Command {
+  return command('collect', {
+    summary: 'claim the pay, and move the bETH off the operator keys',
+    description: [
+      'Collects the earnings of all producers in the data directory.',
+      '',
+      'It claims their pay, which always goes to their owners. It also claims each operator key’s upkeep pay, and sends the key’s bETH to --to.',
+      'The operator keys pay the gas. To withdraw a bond, use "openpools leave".',
+      '',
+      'Stop the operator and its signer first. If you are staying, omit --include-eth, and start them again afterwards.',
+      '',
+      'If any pay or bETH is left behind, the command names it and exits with status 1. It is safe to run the command again.',
+    ],
+    flags: [
+      // These two have no environment variable, so that no forgotten setting can decide where money goes.
+      new Option('--to <address>', 'your own wallet, usually the owner; copy the address from the wallet itself')
+        .argParser(parseAddress)
+        .makeOptionMandatory(),
+      new Option('--include-eth', 'also send the keys’ ETH for gas, once everything else has succeeded'),
+      dataDir(),
+      passwordFile(),
+      rpcUrl(),
+      registry(),
+      testChain(),
+      maxGasPrice(),
+      yes(),
+      json(),
+    ],
+    example: ['openpools collect --to 0x…', 'openpools collect --to 0x… --include-eth'],
+  }).action(async (flags: CollectRequest & { readonly yes?: true; readonly json?: true }) => {
+    const { collect } = await import('./collect.ts')
+    const { formatOutcome } = await import('./text.ts')
+    const { isCollected } = await import('./holdings.ts')
+    const outcome = await collect(flags, {
+      approve: (summary) => confirm(summary, flags),
+      onProgress: (line) => void process.stderr.write(`${line}\n`),
+    })
+
+    const text = [...formatOutcome(outcome, flags)]
+
+    if (!flags.includeEth) {
+      const startHint = formatStartHint(flags.dataDir, await findKeysChainId(flags.dataDir))
+      text.push('If you are staying, start the operator again:', ...startHint)
+    }
+
+    print({ json: flags.json === true, text, data: outcome })
+    if (!outcome.remaining.every(isCollected)) process.exitCode = 1
+  })
+}

@@ -1,0 +1,63 @@
+import { getAddress } from 'ethers'
+import { formatEth, formatExactEth, formatShortfall } from '#common/amounts.ts'
+import { formatIds } from '#common/text.ts'
+import { type BondEther, type Holdings, hasPay, listProducers, type PaidProducer } from './holdings.ts'
+import type { CollectOutcome, CollectRequest, TopUp } from './types.ts'
+
+export const formatBondEther = ({ value }: BondEther): string => `${formatEth(value)} as bETH`
+
+export const formatPay = ({ id, pay }: PaidProducer): string =>
+  `the pay of producer ${id}, ${formatBondEther(pay)} and ${formatExactEth(pay.cdt)} CDT`
+
+/** Warns unless the recipient owns all producers. */
+export function formatOwnerWarning(holdings: readonly Holdings[]): readonly string[] {
+  const advice = 'Compare --to with the address in your wallet, because a transfer cannot be undone.'
+  const producers = listProducers(holdings)
+  if (producers.length === 0) return [`Warning: these keys are not registered, so their owner is unknown. ${advice}`]
+
+  const ids = producers.filter(({ isOwnedByRecipient }) => !isOwnedByRecipient).map(({ id }) => id)
+  return ids.length === 0 ? [] : [`Warning: --to is not the owner of ${formatIds('producer', ids)}. ${advice}`]
+}
+
+/** Warns against taking the gas of these producers, which are active or have a seat. */
+export function formatGasWarning(workingIds: readonly number[]): readonly string[] {
+  if (workingIds.length === 0) return []
+
+  const state = workingIds.length === 1 ? 'is still active or has a seat' : 'are still active or have seats'
+  return [
+    `Warning: ${formatIds('producer', workingIds)} ${state}. Without ETH, the operator cannot check in or send any other transaction. Omit --include-eth to keep its gas.`,
+  ]
+}
+
+/** Says which keys lack gas, and what to do about it. */
+export function formatTopUps(topUps: readonly TopUp[], { includeEth }: CollectRequest): readonly string[] {
+  const lines = topUps.map(({ operator, amount }) => {
+    const [, needed] = formatShortfall(0n, amount)
+    return `The operator key ${getAddress(operator)} has too little ETH for gas. To collect the rest, send it ${needed} and run this command again.`
+  })
+  return includeEth && lines.length > 0 ? [...lines, 'Until then, all ETH stays on the keys.'] : lines
+}
+
+function listLeftovers({ operator, bEth, upkeep, producer }: Holdings): readonly string[] {
+  const key = `the operator key ${getAddress(operator)}`
+  const lines: string[] = []
+  if (bEth.shares > 0n) lines.push(`${formatBondEther(bEth)} on ${key}`)
+  if (upkeep.shares > 0n) lines.push(`the upkeep pay of ${key}, ${formatBondEther(upkeep)}`)
+  if (producer !== undefined && hasPay(producer)) lines.push(formatPay(producer))
+  return lines
+}
+
+/** Formats the result of `collect` for the terminal. */
+export function formatOutcome(
+  { transactions, remaining, topUps }: CollectOutcome,
+  request: CollectRequest,
+): readonly string[] {
+  const leftovers = remaining.flatMap(listLeftovers)
+  const eth = remaining.reduce((sum, key) => sum + key.eth, 0n)
+  const gasLine = `Left on the operator ${remaining.length === 1 ? 'key' : 'keys'} for gas: ${formatEth(eth)}.`
+  if (leftovers.length === 0)
+    return [transactions.length === 0 ? 'There is nothing to collect.' : 'Collected all pay and bETH.', gasLine]
+
+  const advice = topUps.length > 0 ? formatTopUps(topUps, request) : ['Run this command again to collect the rest.']
+  return ['Left behind:', ...leftovers.map((line) => `  ${line}`), gasLine, ...advice]
+}
