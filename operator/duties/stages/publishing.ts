@@ -1,6 +1,8 @@
+import type { Milliseconds } from '#common/ids.ts'
+import { raceAbort } from '#common/time.ts'
 import type { ProducedBlock } from '#ethereum/ports/beacon.ts'
 import { DutyError } from '../reasons.ts'
-import { type SlotClock, sleepOrThrow } from '../time.ts'
+import type { SlotClock } from '../time.ts'
 import type { StagePorts } from './ports.ts'
 import { publishWithRetry } from './ports.ts'
 
@@ -26,15 +28,28 @@ export async function hasBlock(
 }
 
 /**
- * Polls until `isPublished` holds.
+ * Polls until `isPublished` holds. The polls overlap, because one beacon node can say "yes", but "not yet" takes all of
+ * them, even a silent one. Such a node would fill any cap on open polls, so only the duty's deadline limits their number.
+ * Polls that are still open after a "yes" end with their request's timeout.
  * @throws The result of `createError()` when the signal aborts.
  */
-export async function waitUntilPublished(
+export function waitUntilPublished(
   time: SlotClock,
   { isPublished, createError }: Pick<Publication, 'isPublished'> & { readonly createError: () => DutyError },
   signal: AbortSignal,
 ): Promise<void> {
-  while (!(await isPublished())) await sleepOrThrow(time.clock, time.slotMs * POLL_FRACTION, signal, createError)
+  const { promise, resolve, reject } = Promise.withResolvers<void>()
+  let cancelNextPoll: () => void
+
+  const poll = (): void => {
+    cancelNextPoll = time.clock.at((time.clock.now() + time.slotMs * POLL_FRACTION) as Milliseconds, poll)
+    isPublished().then((isDone) => {
+      if (isDone) resolve()
+    }, reject)
+  }
+
+  poll()
+  return raceAbort(promise, signal, createError).finally(() => cancelNextPoll())
 }
 
 /**
