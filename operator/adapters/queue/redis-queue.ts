@@ -7,7 +7,7 @@ import { getErrorMessage } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'
 import { trackTask } from '#ethereum/background.ts'
 import type { Job, JobQueue } from '#operator/ports/queue.ts'
-import { reconnectOnError } from '../redis.ts'
+import { RECONNECT_OPTIONS } from '../redis.ts'
 import { createJobRunner, type JobRunner, MAX_COMPLETED_JOBS } from './jobs.ts'
 
 /** How long a new job waits for Redis. After that it runs anyway, and is stored later. */
@@ -54,7 +54,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
       .update(JSON.stringify(['Open Pools job', network, ...parts]))
       .digest('hex')
   // Commands wait until Redis is back.
-  const connection = new Redis(url, { maxRetriesPerRequest: null, reconnectOnError }).setMaxListeners(0)
+  const connection = new Redis(url, { ...RECONNECT_OPTIONS, maxRetriesPerRequest: null }).setMaxListeners(0)
   const queueOptions = { connection, prefix: `openpools:jobs:${computeMac().slice(0, 16)}` }
   let hasWarned = false
 
