@@ -10,8 +10,9 @@ export const SOLC_VERSION = '0.8.37'
  * the bindings.
  */
 export const SOLC_SETTINGS = {
-  evmVersion: 'prague',
+  // Hardhat's production profile puts this key first. With the same order, both profiles share one cached build.
   optimizer: { enabled: true, runs: 200 },
+  evmVersion: 'prague',
   metadata: { bytecodeHash: 'none' },
 }
 

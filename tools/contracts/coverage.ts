@@ -18,19 +18,13 @@ const { bar, grep } = program.opts<{ bar: number; grep?: string }>()
 const testFiles = program.args
 
 const TIMEOUT_SECONDS = 3600
-/**
- * Tests to leave out, because instrumented code costs more gas and time: tests that only measure
- * gas, and tests that repeat something thousands of times. Other bounds of gas are left out by
- * test/support/contracts/gas-bounds.ts.
- */
-const EXCLUDED_TESTS = '\\b[Gg]as\\b|random lists, eight'
+
 type Count = { readonly covered: number; readonly all: number; readonly missed: readonly number[] }
 
 // After an incremental build some ASTs are of older sources, so force a full one.
 const builds = globSync('artifacts/build-info/*.output.json', { cwd: ROOT })
 const built = await runIn(ROOT, ['hardhat', 'build', ...(builds.length > 1 ? ['--force'] : [])], TIMEOUT_SECONDS)
 if (built.status !== 0) throw new Error(`the contracts do not compile:\n${built.output}`)
-process.env.COVERAGE_RUN = 'yes'
 
 const workspace = createWorkspace()
 
@@ -41,16 +35,7 @@ try {
   const tests =
     testFiles.length > 0 ? testFiles : globSync('test/contracts/**/*.test.ts', { cwd: workspace.root }).sort()
   const { output, status } = await workspace.run(
-    [
-      'hardhat',
-      'test',
-      'mocha',
-      '--coverage',
-      ...(grep === undefined ? [] : ['--grep', grep]),
-      '--grep-exclude',
-      EXCLUDED_TESTS,
-      ...tests,
-    ],
+    ['hardhat', 'test', 'mocha', '--coverage', ...(grep === undefined ? [] : ['--grep', grep]), ...tests],
     TIMEOUT_SECONDS,
   )
   if (status !== 0) process.exitCode = 1
