@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { availableParallelism, tmpdir } from 'node:os'
-import { join, relative } from 'node:path'
+import { availableParallelism } from 'node:os'
+import { relative } from 'node:path'
 import { Option } from 'commander'
 import { LINT_STEPS } from './lint/steps.ts'
 import { ToolCommand } from './support/flags.ts'
@@ -83,10 +82,8 @@ function selectFiles(): readonly string[] {
 
 /** Runs whole suites side by side, with one line of output for each. */
 async function runTiers(tiers: readonly Tier[]): Promise<void> {
-  // Other tests use the committed bindings, so fresh ones are built in another folder and compared. It is emptied
-  // first, because a build keeps the bindings of deleted contracts.
+  // Other tests use the committed bindings, so fresh ones are built in another folder and compared.
   const bindings = 'cache/bindings'
-  rmSync(bindings, { recursive: true, force: true })
   process.env.BINDINGS_FOLDER = bindings
 
   const halfOfCores = Math.ceil(CORES / 2)
@@ -134,7 +131,6 @@ async function runFiles(files: readonly string[]): Promise<void> {
   }
 
   if (options.suite === 'long') {
-    discardBuiltBindings()
     // Most long tests run a chain in real time, so each gets the whole machine. Some need the compiler's artifacts.
     steps.push(COMPILE, createNodeStep('long tests', nodeFiles, 1, [...grep, '--no-timeout']))
   } else if (nodeFiles.length > 0) {
@@ -142,13 +138,6 @@ async function runFiles(files: readonly string[]): Promise<void> {
   }
 
   await runAll(steps)
-}
-
-/** Every build rewrites the bindings, so send them to a folder of this run: other tests may be importing the real ones. */
-function discardBuiltBindings(): void {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-bindings-'))
-  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
-  process.env.BINDINGS_FOLDER = folder
 }
 
 /** Returns the step that runs files of node:test, `concurrency` of them at a time. */

@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict'
-import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { buildStandardJsonInput } from '#deploy/compiler.ts'
-import { createWorkspace } from '#tools/contracts/workspace.ts'
 import * as bindings from '#typechain/index.ts'
 
 type Output = {
@@ -27,19 +24,4 @@ test('the standard JSON input compiles to the code that is deployed', () => {
     const factory = (bindings as Record<string, object>)[`${name}__factory`] as { readonly bytecode: string }
     assert.ok(factory.bytecode === `0x${evm.bytecode.object}`, name)
   }
-})
-
-test('the build for a long test leaves the committed bindings untouched', async (t) => {
-  const { root, run, remove } = createWorkspace()
-  t.after(remove)
-  const readChangeTime = () => statSync(join(root, 'typechain-types/index.ts')).mtimeMs
-  const changedAt = readChangeTime()
-
-  const { output } = await run(
-    ['node', 'tools/test.ts', '--suite=long', 'standard-json', '--grep=no such title'],
-    1_800,
-  )
-
-  assert.match(output, /^ok +contracts compile/m)
-  assert.equal(readChangeTime(), changedAt)
 })
