@@ -11,15 +11,15 @@ export const runOwnScriptsWithoutBuild = overrideTask('run')
   })
   .build()
 
-/** Matches the titles of tests that measure gas, or that repeat something thousands of times. */
-const COSTLY_TESTS = '\\b[Gg]as\\b|random lists, eight'
+/** Matches the titles of tests that measure gas. */
+const GAS_TESTS = '\\b[Gg]as\\b'
 
-/** Instrumented code costs more gas and time. The remaining tests skip their gas bounds through `assertGasBelow`. */
-export const skipCostlyTestsInCoverage = overrideTask(['test', 'mocha'])
+/** Instrumented code costs more gas. The remaining tests skip their gas bounds through `assertGasBelow`. */
+export const skipGasTestsInCoverage = overrideTask(['test', 'mocha'])
   .setInlineAction((args, { globalOptions }, runSuper) => {
     if (!globalOptions.coverage || args.grepExclude !== undefined) return runSuper(args)
 
-    console.log(`Coverage skips the tests that match /${COSTLY_TESTS}/. Use --grep-exclude to change that.`)
-    return runSuper({ ...args, grepExclude: COSTLY_TESTS })
+    console.log(`Coverage skips the tests that match /${GAS_TESTS}/. Use --grep-exclude to change that.`)
+    return runSuper({ ...args, grepExclude: GAS_TESTS })
   })
   .build()
