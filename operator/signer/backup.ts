@@ -7,6 +7,7 @@ import { readFileWithPath } from '#ethereum/keys/file-errors.ts'
 import { resolveSymlink } from '#ethereum/keys/real-path.ts'
 import type { SigningScope } from '../ports/signer.ts'
 import { createPrivateDirectory, isPresent, readIfPresent, shred, syncDirectory, writeDurably } from './files.ts'
+import { readKeyFile } from './keys/key-file.ts'
 import { PEER_IDENTITY } from './keys/peer-identity.ts'
 import { formatKeysNetwork, readKeysNetwork } from './network.ts'
 import { FILES, readManifest, SIGNER_DIR } from './open.ts'
@@ -35,7 +36,7 @@ export function readKeyFiles(dataDir: string) {
   return {
     databaseId,
     operatorAddress,
-    contents: new Map(paths.map((path) => [path, readFileWithPath(join(dataDir, path))])),
+    contents: new Map(paths.map((path) => [path, readKeyFile(join(dataDir, path))])),
   }
 }
 
@@ -166,7 +167,7 @@ const readShares = (dataDir: string): readonly ShareFiles[] =>
 /**
  * Copies a backup into a data directory that has no keys, or the same keys without slashing protection records. Copies
  * all keys or none.
- * @throws KeyFileError KEYS_EXIST or NO_KEYS
+ * @throws KeyFileError KEYS_EXIST, NO_KEYS or BAD_FILE
  */
 export async function restoreBackup({ from, to }: Directories): Promise<void> {
   const source = join(from, SIGNER_DIR)
@@ -184,7 +185,7 @@ export async function restoreBackup({ from, to }: Directories): Promise<void> {
     listShares(to).every((name) => names.includes(name))
 
   if (existsSync(target) && !isReplaceable()) {
-    const message = `there are keys in ${target}, which may be newer than the backup: omit --from to keep using them, or choose another directory`
+    const message = `there are keys in ${target}, which may be newer than the backup: omit --from to keep using them, or choose another directory. If you have lost a key file or one of several producers, first follow "Other cases" in docs/producers.md`
     throw new KeyFileError('KEYS_EXIST', message, { target })
   }
 
@@ -192,7 +193,7 @@ export async function restoreBackup({ from, to }: Directories): Promise<void> {
   createPrivateDirectory(join(unfinished, FILES.shares))
 
   for (const name of [FILES.manifest, FILES.operatorKey, FILES.signingKey]) {
-    await writeDurably(join(unfinished, name), readFileWithPath(join(source, name)))
+    await writeDurably(join(unfinished, name), readKeyFile(join(source, name)))
   }
 
   if (network !== undefined) await writeDurably(join(unfinished, FILES.network), formatKeysNetwork(network))
@@ -210,7 +211,7 @@ export async function restoreBackup({ from, to }: Directories): Promise<void> {
   }
 
   await writeDurably(join(unfinished, BACKED_UP_LIST), names.join('\n'))
-  await writeDurably(join(to, PEER_IDENTITY), readFileWithPath(join(from, PEER_IDENTITY)))
+  await writeDurably(join(to, PEER_IDENTITY), readKeyFile(join(from, PEER_IDENTITY)))
   if (existsSync(target)) renameSync(target, replaced)
   renameSync(unfinished, target)
   syncDirectory(dirname(target))

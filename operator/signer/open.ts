@@ -21,7 +21,8 @@ import type { SignerChain } from './chain/port.ts'
 import { openChainStateStore } from './chain/store.ts'
 import { type ChainTracker, createChainTracker } from './chain/tracker.ts'
 import { ProtectionLostError } from './errors.ts'
-import { createPrivateDirectory, readIfPresent, syncDirectory, writeDurably } from './files.ts'
+import { createPrivateDirectory, isPresent, syncDirectory, writeDurably } from './files.ts'
+import { createNoKeysError, LOST_FILE_ADVICE, readKeyFile, SIGNER_DIR } from './keys/key-file.ts'
 import {
   type DerivedKey,
   type DerivedKeys,
@@ -49,8 +50,8 @@ import { createValidatorKeys } from './protection/validator-keys.ts'
 import { createShareSigner } from './share-signer.ts'
 import { readVerification, VERIFICATION_FILE, type VerificationRecord, writeVerification } from './verification.ts'
 
-/** The directory of the keys within the data directory. */
-export const SIGNER_DIR = 'signer'
+export { SIGNER_DIR }
+
 export const FILES = {
   manifest: 'manifest.json',
   network: 'network.json',
@@ -160,24 +161,18 @@ export async function createSigner(options: {
 
 /**
  * Reads the manifest of a directory.
- * @throws KeyFileError NO_KEYS or BAD_FILE
+ * @throws KeyFileError NO_KEYS if the directory does not exist, or BAD_FILE if its manifest is missing or damaged.
  */
 export function readManifest(directory: string): Infer<typeof manifestFile> {
-  const manifestText = readIfPresent(join(directory, FILES.manifest))?.toString('utf8')
-  if (manifestText === undefined)
-    throw new KeyFileError('NO_KEYS', `there are no keys in ${directory}: create them with "openpools init"`, {
-      directory,
-    })
+  if (!isPresent(directory)) throw createNoKeysError(directory)
+
+  const path = join(directory, FILES.manifest)
+  const manifestText = readKeyFile(path).toString('utf8')
 
   try {
     return manifestFile(JSON.parse(manifestText), 'the manifest')
   } catch (cause) {
-    throw new KeyFileError(
-      'BAD_FILE',
-      `the manifest of the keys in ${directory} is damaged: restore it from a backup`,
-      { directory },
-      { cause },
-    )
+    throw new KeyFileError('BAD_FILE', `${path} is damaged. ${LOST_FILE_ADVICE}`, { path }, { cause })
   }
 }
 
@@ -217,7 +212,7 @@ export function readPublicKeys(dataDir: string): PublicKeys {
 function decryptOperatorKey(signerDir: string, password: string, operatorAddress: Address): Uint8Array {
   const walletPath = join(signerDir, FILES.operatorKey)
   const privateKey = decryptWallet({
-    text: readIfPresent(walletPath)?.toString('utf8') ?? '',
+    text: readKeyFile(walletPath).toString('utf8'),
     password,
     path: walletPath,
   })

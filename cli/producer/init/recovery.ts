@@ -7,6 +7,7 @@ import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
 import { getProducerDir, getProducerNumber, listProducerDirs } from '#operator/app/producer-dirs.ts'
 import { isPresent } from '#operator/signer/files.ts'
+import { LOST_FILE_ADVICE } from '#operator/signer/keys/key-file.ts'
 import { openPeerIdentity, PEER_IDENTITY } from '#operator/signer/keys/peer-identity.ts'
 import type { RecoveryPhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import {
@@ -27,12 +28,13 @@ import {
 type Recovery = Pick<KeysRequest, 'dataDir' | 'passwordFile' | 'count'>
 type KeyFile = { readonly path: string; readonly open: (password: string) => unknown }
 
-const PASSWORD_ADVICE =
-  'If "init" created the password, move that file away, and run this command again. Otherwise pass the --password-file that the keys were created with, or recover into an empty data directory'
+const LAST_RESORT =
+  'As a last resort, recover into an empty data directory. That abandons all your shares, so keep the old directory, but never run both'
+const PASSWORD_ADVICE = `If "init" created the password, move that file away, and run this command again. Otherwise pass the --password-file that the keys were created with. ${LAST_RESORT}`
 
 function createBadFileError(path: string, cause: KeyFileError): KeyFileError {
   const problem = isPresent(path) ? 'is damaged, or belongs to other keys' : 'is missing'
-  const message = `${path} ${problem}. Copy it from your backup, and run this command again. Without a backup, recover into an empty data directory`
+  const message = `${path} ${problem}. ${LOST_FILE_ADVICE}. ${LAST_RESORT}`
   return new KeyFileError('BAD_FILE', message, { path }, { cause })
 }
 
@@ -89,7 +91,7 @@ function readRemainingPassword(path: string): string | undefined {
 function createPasswordError({ dataDir, passwordFile }: Recovery): KeyFileError {
   const message = isPresent(passwordFile)
     ? `the password in ${passwordFile} does not open the keys in ${dataDir}. ${PASSWORD_ADVICE}`
-    : `${passwordFile} is missing, and the keys in ${dataDir} have a password that does not come from this recovery phrase: pass their --password-file, or recover into an empty data directory`
+    : `${passwordFile} is missing, and the keys in ${dataDir} have a password that does not come from this recovery phrase: pass their --password-file. ${LAST_RESORT}`
   return new KeyFileError('WRONG_PASSWORD', message, { dataDir })
 }
 

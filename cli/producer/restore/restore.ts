@@ -3,10 +3,12 @@ import { silentLog } from '#common/log.ts'
 import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
 import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
+import { isWithin } from '#operator/app/layout.ts'
 import { type ChainTime, readChainTime } from '#operator/app/node/rollback-guard.ts'
 import { listProducerDirs, mapProducerDirs } from '#operator/app/producer-dirs.ts'
 import { renewRecords, restoreBackup } from '#operator/signer/backup.ts'
 import { ProtectionLostError } from '#operator/signer/errors.ts'
+import { isPresent } from '#operator/signer/files.ts'
 import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { bindKeysToNetwork } from '#operator/signer/network.ts'
 import { openSigner } from '#operator/signer/open.ts'
@@ -41,7 +43,7 @@ export async function restore(request: RestoreRequest, approve?: Approve): Promi
   ])
 
   const { slot, ...vote } = await readChainTime(beacon, Date.now())
-  if (from !== undefined) for (const route of mapProducerDirs({ from, to: dataDir })) await restoreBackup(route)
+  if (from !== undefined) await copyBackup(from, dataDir)
   await bindKeysToNetwork(listProducerDirs(dataDir), network)
 
   let { targetEpoch } = vote
@@ -70,12 +72,36 @@ function assertBackupOpens(from: string, password: string): void {
   try {
     openPeerIdentity({ dataDir: from, password })
   } catch (cause) {
-    if (!(cause instanceof KeyFileError) || (cause.code !== 'NO_KEYS' && cause.code !== 'WRONG_PASSWORD')) throw cause
-
-    const message =
-      cause.code === 'NO_KEYS'
-        ? `there is no backup in ${from}: check --from, and that its disk is mounted`
-        : `wrong password for the backup in ${from}: check that the backup belongs to this recovery phrase, or pass its --password-file`
-    throw new KeyFileError(cause.code, message, { from }, { cause })
+    throw toBackupError(cause, from)
   }
+}
+
+/** @throws Like `restoreBackup`, with advice that fits a backup. */
+async function copyBackup(from: string, dataDir: string): Promise<void> {
+  try {
+    for (const route of mapProducerDirs({ from, to: dataDir })) await restoreBackup(route)
+  } catch (cause) {
+    throw toBackupError(cause, from)
+  }
+}
+
+/** Rewords an error about a backup's files, because the usual advice is meant for a data directory. */
+function toBackupError(cause: unknown, from: string): unknown {
+  if (!(cause instanceof KeyFileError)) return cause
+
+  const reword = (message: string) => new KeyFileError(cause.code, message, { from }, { cause })
+  if (cause.code === 'NO_KEYS')
+    return reword(`there is no backup in ${from}: check --from, and that its disk is mounted`)
+  if (cause.code === 'WRONG_PASSWORD')
+    return reword(
+      `wrong password for the backup in ${from}: check that the backup belongs to this recovery phrase, or pass its --password-file`,
+    )
+
+  const { path } = cause.data
+  if (typeof path !== 'string' || !isWithin(path, from)) return cause
+
+  const problem = isPresent(path) ? 'is damaged' : 'is missing'
+  return reword(
+    `${path} ${problem}. Copy it into the backup from the old data directory, and delete nothing. If that directory is gone, see "Other cases" in docs/producers.md`,
+  )
 }

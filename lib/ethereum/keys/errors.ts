@@ -7,7 +7,7 @@ import { OpenPoolsError } from '#common/errors.ts'
  * - KEYS_EXIST: the data directory holds keys already
  * - NO_DATA_DIR: the data directory cannot be made
  * - DATA_DIR_IN_USE: another process uses the keys
- * - BAD_FILE: a key file is damaged, or of another kind
+ * - BAD_FILE: a key file is missing, damaged, or of another kind
  * - WRONG_PASSWORD: the password does not open the file
  * - BAD_PASSWORD: the password file cannot be read, or the password is too short
  */

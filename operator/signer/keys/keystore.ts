@@ -16,7 +16,8 @@ import {
 } from '#ethereum/keys/keystore-crypto.ts'
 import { assertNotUtf16 } from '#ethereum/keys/password.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
-import { readIfPresent, writeDurably } from '../files.ts'
+import { writeDurably } from '../files.ts'
+import { readKeyFile } from './key-file.ts'
 
 /** The costs of scrypt, by the kind of password. All key files of a producer have the same. */
 export const SCRYPT_COSTS = {
@@ -97,9 +98,7 @@ export async function readKeystore(
   password: string,
   cache: DerivedKeys = new Map(),
 ): Promise<NativeSecretKey> {
-  const text = readIfPresent(path)?.toString('utf8')
-  if (text === undefined)
-    throw new KeyFileError('BAD_FILE', `the keystore ${path} is missing: restore it from a backup`, { path })
+  const text = readKeyFile(path).toString('utf8')
 
   try {
     const { crypto, pubkey } = keystoreFile(JSON.parse(text), 'the file')

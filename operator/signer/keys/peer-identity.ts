@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { decryptWallet, encryptWallet } from '#ethereum/keys/wallet-file.ts'
-import { createPrivateDirectory, readIfPresent, writeDurably } from '../files.ts'
+import { createPrivateDirectory, isPresent, writeDurably } from '../files.ts'
+import { createNoKeysError, readKeyFile, SIGNER_DIR } from './key-file.ts'
 import { SCRYPT_COSTS } from './keystore.ts'
 
 /** Name of the file in the data directory. */
@@ -40,10 +40,7 @@ export function openPeerIdentity({
   readonly password: string
 }): Uint8Array {
   const path = join(dataDir, PEER_IDENTITY)
-  const text = readIfPresent(path)?.toString('utf8')
-  if (text === undefined)
-    throw new KeyFileError('NO_KEYS', `there is no peer identity at ${path}: create the keys with "openpools init"`, {
-      path,
-    })
-  return decryptWallet({ text, password, path })
+  const signerDir = join(dataDir, SIGNER_DIR)
+  if (!isPresent(path) && !isPresent(signerDir)) throw createNoKeysError(signerDir)
+  return decryptWallet({ text: readKeyFile(path).toString('utf8'), password, path })
 }

@@ -191,11 +191,15 @@ for (const hasPassword of [true, false]) {
       })
     }
 
-    it('does not overwrite the peer key of another phrase', async () => {
-      remove('signer')
-      copyFrom(foreign, 'peer-identity.json')
-      await assertRefuses('peer-identity.json')
-    })
+    for (const producer of PRODUCERS) {
+      const peerKey = join(producer, 'peer-identity.json')
+
+      it(`refuses a ${peerKey} of another phrase, although that producer’s other keys are lost`, async () => {
+        remove(join(producer, 'signer'))
+        copyFrom(foreign, peerKey)
+        await assertRefuses(join(dataDir, peerKey))
+      })
+    }
   })
 }
 
@@ -231,6 +235,14 @@ describe('init --recover', () => {
     await assertRefuses('pass their --password-file')
   })
 
+  for (const lost of ['password', 'signer/manifest.json']) {
+    it(`says what starting over costs if it cannot replace ${lost}`, async () => {
+      copyFrom(withOwnPassword)
+      remove(lost)
+      await assertRefuses('abandons all your shares, so keep the old directory, but never run both')
+    })
+  }
+
   it('restores the password while the signer holds its lock', async (t) => {
     const signer = await openSigner({ dataDir, password: phrase.password })
     t.after(() => signer.close())
@@ -240,4 +252,24 @@ describe('init --recover', () => {
 
     assert.equal(status, 0, stderr)
   })
+})
+
+describe('createKeys', () => {
+  for (const [index, producer] of PRODUCERS.entries()) {
+    it(`replaces a leftover peer key with the phrase’s if producer ${index + 1} was never used`, async () => {
+      const keys = { dataDir: join(dataDir, producer), password: phrase.password }
+      remove(join(producer, 'signer'))
+      await createPeerIdentity({ ...keys, scryptCost })
+
+      await createKeys({
+        dataDir,
+        passwordFile: join(dataDir, 'password'),
+        count: 2,
+        phrase,
+        wasUsed: async () => false,
+      })
+
+      assert.deepEqual(openPeerIdentity(keys), phrase.derivePeerIdentity(index + 1))
+    })
+  }
 })

@@ -94,8 +94,8 @@ describe('backUp', () => {
     const restored = createTempDir(test)
     rmSync(join(dataDir, 'peer-identity.json'))
 
-    await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
-    await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
+    await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'BAD_FILE' })
+    await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'BAD_FILE' })
 
     await restoreBackup({ from: backup, to: restored })
     assert.deepEqual(readdirSync(restored).sort(), ['peer-identity.json', 'signer'])
