@@ -14,6 +14,7 @@ import {
 } from '#cli/support/flags.ts'
 import { print } from '#cli/support/print.ts'
 import { withPassword } from '#cli/support/prompt.ts'
+import { KEEP_RUNNING_ADVICE } from '#client/operator/answers.ts'
 
 type Flags = ProducerFlags &
   TestChainFlag & {
@@ -35,7 +36,7 @@ export function leaveCommand(): Command {
       'Removes a producer from the network.',
       '',
       'Only the owner can do this, and it is final. The producer is no longer drawn, but finishes its current terms.',
-      'Keep the operator running while "openpools status" shows a pool, or answers "Safe to restart?" with "No".',
+      `${KEEP_RUNNING_ADVICE}.`,
       '',
       'The command shows when the bond unlocks: 77 days later on mainnet. Until it is withdrawn, the bond still bears losses and penalties.',
       '"--take-bond" then pays it to the owner as bETH, including its rewards. "openpools withdraw" turns that into ETH.',

@@ -37,9 +37,12 @@ export const isWoundDown = ({ findings }: Pick<OperatorSummary, 'findings'>): bo
 /** Warnings about these subjects make the headline, so that one about a backup cannot stand in for a slashing. */
 const MONEY_SUBJECTS: readonly string[] = ['slashing', 'network', 'bond']
 
-/** How long an operator is needed after its producer has left. Even without a seat, it may be the others' only relay. */
+/**
+ * How long an operator is needed after its producer has left. Even without a seat, it may be the others' only relay.
+ * The network's last relay never gets a "Yes", so the end of a wind-down releases it.
+ */
 export const KEEP_RUNNING_ADVICE =
-  'Keep the operator running while "openpools status" shows a pool, or answers "Safe to restart?" with "No"'
+  'Keep the operator running until "openpools status" shows no pool and answers "Safe to restart?" with "Yes", or until a wind-down has closed all pools'
 
 /** Says whether all is well, and whose fault the worst findings are. */
 export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'ready' | 'clusters'>): string {

@@ -30,7 +30,7 @@ it('formatExitStatus shows when the bond unlocks, before and after leaving', () 
 it('formatExitStatus does not say that the operator can stop once the bond is withdrawn: others may need it', () => {
   assert.match(
     formatExitStatus({ ...LEAVING, status: 'gone' }).join(' '),
-    /running while "openpools status" shows a pool, or answers "Safe to restart\?" with "No"/,
+    /running until "openpools status" shows no pool and answers "Safe to restart\?" with "Yes"/,
   )
 })
 

@@ -430,11 +430,11 @@ describe('bad news', () => {
     'after a wind-down, without a bond': { ...CASES.WOUND_DOWN[0], ...CASES.PRODUCER_LEFT[0] },
     'after a wind-down that burned the bonds': withCondition({ isWoundDown: true, areBondsBurned: true }),
   })) {
-    it(`tells a relay to keep running while others need it ${situation}`, () => {
+    it(`tells a relay to keep running while others may need it ${situation}`, () => {
       const findings = find(change)
 
       assert.notEqual(findings.length, 0)
-      for (const { advice } of findings) assert.match(advice, /keep .* running .*"Safe to restart\?" with "No"/i)
+      for (const { advice } of findings) assert.match(advice, /keep .* running until .*"Safe to restart\?" with "Yes"/i)
     })
   }
 
