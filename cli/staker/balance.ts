@@ -83,9 +83,14 @@ const computeDailyGrowth = (balance: bigint, rate: Rate | undefined): bigint =>
     ? 0n
     : (balance * BigInt(Math.round((rate.yearly / DAYS_PER_YEAR) * RATE_SCALE))) / BigInt(RATE_SCALE)
 
-/** In a young network both periods have the same length, and are shown once. */
-function formatRates(network: Network, rates: readonly Rate[]): string {
-  const texts = rates.map((rate) => {
+/** In a young network both periods have a similar length. The longer one then matters only if it reveals a loss. */
+const addsInformation = (rate: Rate, shorter: Rate | undefined): boolean =>
+  shorter === undefined || rate.days >= 2 * shorter.days || rate.growth < Math.min(0, shorter.growth)
+
+/** Returns what stakers have earned. `rates` are ordered from the shortest period to the longest. */
+export function formatRates(network: Pick<Network, 'secondsPerEpoch'>, rates: readonly Rate[]): string {
+  const shown = rates.filter((rate, index) => addsInformation(rate, rates[index - 1]))
+  const texts = shown.map((rate) => {
     const period = `the last ${formatRoughDuration(rate.days * 86_400)}`
     if (canAnnualize(network, rate)) return `${(rate.yearly * 100).toFixed(2)}% APR over ${period}`
     return `${(rate.growth * 100).toFixed(2)}% in ${period}`
