@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, beforeEach, describe, it } from 'node:test'
+import { AbiCoder } from 'ethers'
 import { ETH, startActiveNetwork } from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { openVisit } from '#test/support/browser/visit.ts'
@@ -29,6 +30,10 @@ const ENDINGS = {
   },
 }
 
+/** Returns a result of `claimablePay` as it appears within a node's response. */
+const encodePay = ({ shares, cdt }: { readonly shares: bigint; readonly cdt: bigint }): string =>
+  AbiCoder.defaultAbiCoder().encode(['uint256', 'uint256'], [shares, cdt]).slice(2)
+
 describe('the page of a producer whose bond is withdrawn', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
 }, () => {
@@ -52,6 +57,27 @@ describe('the page of a producer whose bond is withdrawn', {
       await visit.page.getByRole('heading', { name: 'Run validators' }).waitFor()
 
       assert.equal(await stakingPool.sharesOf(user.address), bond + pay)
+    })
+  }
+
+  for (const [missing, change] of Object.entries({ ETH: { shares: 0n }, CDT: { cdt: 0n } })) {
+    it(`offers to claim pay that includes no ${missing}`, async (t) => {
+      await ENDINGS['after leaving']()
+      await producers.withdrawBond(member)
+
+      const { shares, cdt } = await payroll.claimablePay(member)
+      const visit = await openVisit({ ...chain, registry: chain.addresses.registry, user })
+      t.after(() => visit.close())
+      visit.wallet.rewriteAnswer = (method, answer) =>
+        method === 'eth_call'
+          ? String(answer).replace(encodePay({ shares, cdt }), encodePay({ shares, cdt, ...change }))
+          : answer
+
+      await visit.to('producer')
+      await visit.connect()
+
+      await visit.waitForText(new RegExp(`^Pay in ${missing}\\s*0$`))
+      assert.equal(await visit.button('Claim pay').isEnabled(), true)
     })
   }
 })
