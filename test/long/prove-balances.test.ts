@@ -51,6 +51,10 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     await visit.to('withdraw')
     await visit.page.getByText('Skip the wait for the next balance proof').click()
     await visit.waitForText(/Cost: .* ETH of gas, in two transactions or more\./)
+
+    // The node prunes a final state after 32 slots, which at this pace is 6 seconds, whereas mainnet leaves 13 minutes.
+    // Without attestations the snapshot's state is never finalized, so it stays however slow this machine is.
+    chain.attests = false
     await visit.button('Prove balances').click()
     // Less the exit fee.
     await visit.button('Claim 0.9995 ETH').waitFor({ timeout: 120_000 })
