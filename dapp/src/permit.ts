@@ -1,9 +1,9 @@
 import { Signature, TypedDataEncoder, verifyTypedData } from 'ethers'
 import type { Permit } from '#client/actions.ts'
 import { getLatestView, type Network } from '#client/network.ts'
+import { isDeclined } from '#client/wallet-errors.ts'
 import { assertSameDeployment, isContractCode } from './send.ts'
 import { type Connection, canBatch } from './wallet.ts'
-import { isDeclined } from './wallet-errors.ts'
 
 /** Seconds for which a permit is valid. That leaves time for a hardware wallet and for a slow transaction. */
 const PERMIT_LIFETIME = 3_600

@@ -1,6 +1,8 @@
 import type { Call } from '#client/actions.ts'
 import { type Network, openNetwork } from '#client/network.ts'
 import { listFalseAddresses } from '#client/origin.ts'
+import { explainError } from '#client/refusals.ts'
+import { isRefusedUnsigned } from '#client/wallet-errors.ts'
 import { computeGasLimit } from '#rpc/gas-limit.ts'
 import { isLeaveOnly, pageChainId } from './state.ts'
 import {
@@ -23,7 +25,6 @@ import {
   sendBatch,
   sendTransaction,
 } from './wallet.ts'
-import { describeError, isRefusedUnsigned } from './wallet-errors.ts'
 
 const DEPLOYMENT_MISMATCH =
   'Your wallet’s node and this page’s node report different contracts, so one of them is wrong. Nothing was sent.'
@@ -92,7 +93,7 @@ function isActive(id: string): boolean {
 function fail(id: string, error: unknown): void {
   const transaction = findTransaction(id)
   if (transaction !== undefined && isOpen(transaction))
-    updateTransaction(id, toFailed(transaction, describeError(error)))
+    updateTransaction(id, toFailed(transaction, explainError(error)))
 }
 
 const POSSIBLY_SENT = 'This may have been sent despite an error. Check your wallet before you dismiss it and try again.'
@@ -118,7 +119,7 @@ async function submit(id: string, sent: Sent, askWallet: () => Promise<WalletAns
     (error: unknown) => {
       if (!isAwaited()) return
       if (isRefusedUnsigned(error)) fail(id, error)
-      else updateTransaction(id, { stage: 'unknown', error: `${POSSIBLY_SENT} The error: ${describeError(error)}` })
+      else updateTransaction(id, { stage: 'unknown', error: `${POSSIBLY_SENT} The error: ${explainError(error)}` })
     },
   )
 

@@ -2,13 +2,16 @@ import { signal } from '@preact/signals'
 import { type Eip1193Provider, getAddress, isAddress, isHexString, toQuantity } from 'ethers'
 import { createStore } from 'mipd'
 import type { Call } from '#client/actions.ts'
+import { getErrorCode, isDeclined, isRefusedUnsigned, WALLET_ERROR } from '#client/wallet-errors.ts'
 import { ChainError } from '#rpc/errors.ts'
 import type { Outcome } from '#rpc/inclusion.ts'
 import { createWalletTransport, NodeProvider, withTimeout } from '#rpc/provider.ts'
 import { sleep } from '#rpc/sleep.ts'
 import { getChainName } from './format.ts'
 import { withStorage } from './storage.ts'
-import { getErrorCode, isDeclined, isRefusedUnsigned, WALLET_ERROR } from './wallet-errors.ts'
+
+/** Shown while the page waits for a wallet, because a locked one may neither open a window nor report an error. */
+export const UNLOCK_HINT = 'If no window opens, open your wallet and unlock it.'
 
 /** The events of EIP-1193 after which the account or the chain may be another. */
 const EVENTS = ['connect', 'disconnect', 'accountsChanged', 'chainChanged'] as const

@@ -6,7 +6,8 @@ import { findRpcError, isDelegationLimit, isRevert, isTransient } from '#rpc/rev
 import { ClientError } from './errors.ts'
 import type { Network } from './network.ts'
 import { computeExitFee, type Overview } from './queries.ts'
-import { explainRevert, REVERT_MESSAGES } from './reverts.ts'
+import { decodeRevert, describeRevert, explainRevert, REVERT_MESSAGES } from './reverts.ts'
+import { DECLINED_MESSAGE, explainWalletError, findReason } from './wallet-errors.ts'
 
 /** Wei by which a withdrawal request may exceed the balance (`ROUNDING_TOLERANCE` in StakingPool.sol). */
 const MAX_REQUEST_EXCESS = WEI_PER_GWEI
@@ -58,28 +59,37 @@ export function checkWithdrawal(
 }
 
 /**
- * Returns a sentence for the user about an error from ethers, a wallet or this package. It decodes the contracts'
- * custom errors, and tells a revert from an outage of the node. An outage does not mean that a transaction has failed:
- * the node may have accepted it, so check the account before you send it again.
+ * Returns a sentence for the user about an error from ethers, Hardhat, a wallet or this package. It decodes the
+ * contracts' custom errors, and tells a revert from an outage of the node. An outage does not mean that a transaction
+ * has failed: the node may have accepted it, so check the account before you send it again.
  * @example
  * await signer.sendTransaction(deposit(network, 1n)).catch((error: unknown) => {
  *   console.log(explainError(error)) // The minimum deposit is 0.01 ETH.
  * })
  */
 export function explainError(thrown: unknown): string {
-  const refusal = explainRefusal(thrown)
+  const refusal = explainRefusal(thrown) ?? explainRevertData(thrown)
   if (refusal !== undefined) return refusal
   if (isRevert(thrown)) return 'The contract rejected this. Nothing was changed.'
   if (thrown instanceof ClientError && thrown.code !== 'NO_ANSWER') return thrown.message
   if (thrown instanceof ChainError && 'hasNoCode' in thrown.data)
     return 'The node’s response does not match these contracts. Check the network’s address, or use another node.'
   if (isOutage(thrown)) return 'Cannot reach Ethereum. Your ETH is not affected.'
-  return extractMessage(thrown)
+
+  const message = extractMessage(thrown)
+  return explainWalletError(thrown, message) ?? message
+}
+
+/** Decodes a custom error that ethers has not recognized as a revert, such as one from Hardhat's signers or a wallet. */
+function explainRevertData(thrown: unknown): string | undefined {
+  const { data } = findReason(findRpcError(thrown) ?? thrown)
+  const error = typeof data === 'string' ? decodeRevert(data) : undefined
+  return error && describeRevert(error)
 }
 
 /** Returns a sentence if a wallet, a node or a contract has refused a transaction for a known reason. */
 export function explainRefusal(thrown: unknown): string | undefined {
-  if (isError(thrown, 'ACTION_REJECTED')) return 'You declined in your wallet. Nothing was sent.'
+  if (isError(thrown, 'ACTION_REJECTED')) return DECLINED_MESSAGE
   // ethers does not know Besu's words for it.
   if (isError(thrown, 'INSUFFICIENT_FUNDS') || /upfront cost/i.test(String(findRpcError(thrown)?.message)))
     return 'Your account does not have enough ETH for the amount and the network fee.'
@@ -101,8 +111,11 @@ const MAX_MESSAGE_LENGTH = 200
 
 /** Returns the original message of a wallet or a node. ethers wraps it in a much longer one. */
 function extractMessage(thrown: unknown): string {
-  const { shortMessage, message } = Object(thrown) as { readonly shortMessage?: unknown; readonly message?: unknown }
-  const text = findRpcError(thrown)?.message ?? shortMessage ?? message
+  const { shortMessage, message } = findReason(thrown) as {
+    readonly shortMessage?: unknown
+    readonly message?: unknown
+  }
+  const text = findReason(findRpcError(thrown)).message ?? shortMessage ?? message
   return typeof text === 'string' && text !== ''
     ? escapeControls(text.slice(0, MAX_MESSAGE_LENGTH))
     : 'An unknown error occurred.'

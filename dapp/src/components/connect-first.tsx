@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
+import { explainError } from '#client/refusals.ts'
 import { getChainName } from '../format.ts'
 import { needsWallet, pageChainId, readsPublicNode, store } from '../state.ts'
-import { connection, switchChain } from '../wallet.ts'
-import { describeError, UNLOCK_HINT } from '../wallet-errors.ts'
+import { connection, switchChain, UNLOCK_HINT } from '../wallet.ts'
 import { chooseWallet } from './wallet-button.tsx'
 
 /** A button that connects a wallet. If a wallet is connected, the button switches it to the page's chain. */
@@ -22,7 +22,7 @@ export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: 
     isWaiting.value = true
     switchChain(wallet, chainId, store.settings.value?.walletRpcUrl)
       .catch((error: unknown) => {
-        failure.value = describeError(error)
+        failure.value = explainError(error)
       })
       .finally(() => {
         isWaiting.value = false

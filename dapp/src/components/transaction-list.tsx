@@ -4,8 +4,7 @@ import { ACTIONS } from '../actions.ts'
 import { shortenAddress } from '../format.ts'
 import { needsWallet, readsPublicNode } from '../state.ts'
 import { dismiss, isOpen, type Stage, type Transaction, transactions } from '../transactions.ts'
-import { connection } from '../wallet.ts'
-import { UNLOCK_HINT } from '../wallet-errors.ts'
+import { connection, UNLOCK_HINT } from '../wallet.ts'
 import { TransactionLink } from './links.tsx'
 
 const STEPS = ['Confirm in wallet', 'Pending', 'Done'] as const

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
+import { explainError } from '#client/refusals.ts'
 import { readsPublicNode, store } from '../state.ts'
 import { type Verdict, verify } from '../verify.ts'
-import { describeError } from '../wallet-errors.ts'
 import { Command } from './command.tsx'
 import { ConnectButton } from './connect-first.tsx'
 
@@ -20,7 +20,7 @@ export function VerifyDeployment() {
     try {
       verdict.value = await verify(network)
     } catch (error) {
-      failure.value = describeError(error)
+      failure.value = explainError(error)
     }
 
     isChecking.value = false

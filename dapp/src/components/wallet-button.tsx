@@ -1,5 +1,6 @@
 import { signal, useSignal } from '@preact/signals'
 import { useRef } from 'preact/hooks'
+import { explainError } from '#client/refusals.ts'
 import { shortenAddress } from '../format.ts'
 import { isWrongChain, store } from '../state.ts'
 import {
@@ -10,11 +11,11 @@ import {
   findWallets,
   TEST_WALLET_RDNS,
   type Token,
+  UNLOCK_HINT,
   type Wallet,
   wallets,
   watchAsset,
 } from '../wallet.ts'
-import { describeError, UNLOCK_HINT } from '../wallet-errors.ts'
 import { NoWallet } from './no-wallet.tsx'
 
 const TOKENS = [
@@ -43,7 +44,7 @@ export function WalletButton() {
     try {
       await request
     } catch (error) {
-      errorMessage.value = describeError(error)
+      errorMessage.value = explainError(error)
     } finally {
       isWaiting.value = false
     }

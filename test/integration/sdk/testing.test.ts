@@ -3,8 +3,10 @@ import { before, beforeEach, describe, it } from 'node:test'
 import { type BaseContract, MaxUint256, parseEther } from 'ethers'
 import { network as hardhat } from 'hardhat'
 import type { NetworkConnection } from 'hardhat/types/network'
+import { deposit } from '#client/actions.ts'
 import { getLatestView } from '#client/network.ts'
 import { getPoolStates } from '#client/pool-lifecycle.ts'
+import { explainError } from '#client/refusals.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { toQuantity } from '#rpc/quantity.ts'
 import { deployTestNetwork, openTestNetwork, type TestNetwork } from '#sdk/testing.ts'
@@ -45,6 +47,14 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
     ;({ restore } = await connection.networkHelpers.takeSnapshot())
   })
   beforeEach(() => restore())
+
+  it('lets explainError decode a revert from Hardhat’s signers', async () => {
+    const signer = at(await connection.ethers.getSigners(), 0)
+
+    const explanation = await signer.sendTransaction(deposit(network, 1n)).catch(explainError)
+
+    assert.equal(explanation, 'The minimum deposit is 0.01 ETH.')
+  })
 
   it('starts with an active pool, and with bonds that cover a loss', async () => {
     assert.deepEqual(await readStages(network), ['indexed'])

@@ -1,8 +1,5 @@
-import { explainError } from '#client/refusals.ts'
-import { findWrappedError } from '#rpc/revert.ts'
-
-/** Shown while the page waits for a wallet, because a locked one may neither open a window nor report an error. */
-export const UNLOCK_HINT = 'If no window opens, open your wallet and unlock it.'
+import { ChainError } from '#rpc/errors.ts'
+import { findRpcError, findWrappedError, type RpcError } from '#rpc/revert.ts'
 
 /** The error codes of wallets: EIP-1193, EIP-3326 (4902), and JSON-RPC with EIP-1474 (the negative ones). */
 export const WALLET_ERROR = {
@@ -20,6 +17,8 @@ export const WALLET_ERROR = {
   invalidParams: -32_602,
   internal: -32_603,
 } as const
+
+export const DECLINED_MESSAGE = 'You declined in your wallet. Nothing was sent.'
 
 const MESSAGES = new Map<unknown, string>([
   [
@@ -70,33 +69,43 @@ const MAX_WRAPPERS = 3
 const GENERIC_MESSAGE = /^internal (json-rpc )?error\.?$/i
 
 /**
- * Returns a wallet's error with the reasons inside it, and any other error unchanged. Use it only for display: a node's
- * words must not decide whether a transaction counts as sent.
+ * Returns a provider's error with the reasons inside it as its `message`, and with the innermost `data`. Returns any
+ * other error unchanged. Use it only for display: a node's words must not decide whether a transaction counts as sent.
  */
-function findReason(error: unknown, wrappers = MAX_WRAPPERS): unknown {
+export function findReason(error: unknown, wrappers = MAX_WRAPPERS): RpcError {
   const { code, data, message = '' } = Object(error)
-  if (typeof code !== 'number' || wrappers === 0) return error
+  if (typeof code !== 'number' || wrappers === 0) return Object(error)
   if (typeof data === 'string' && data !== '' && !data.startsWith('0x'))
-    return { message: `${explainError(error)} (${data})` }
+    return { message: message ? `${message} (${data})` : data }
 
   const inner = findWrappedError(error)
-  if (!inner?.message) return error
+  if (!inner?.message) return Object(error)
 
   // Either message can be the useful one: a hardware wallet wraps a bare status code in its advice.
   const reasons = new Set([message, inner.message].filter((text) => text && !GENERIC_MESSAGE.test(text)))
   return findReason({ code, message: [...reasons].join(': ') || message, data: inner.data }, wrappers - 1)
 }
 
-/** Returns a message for the user about any error of a wallet, a node or a contract. */
-export function describeError(error: unknown): string {
-  if (isDeclined(error)) return 'You declined in your wallet. Nothing was sent.'
+/** Returns the error as a wallet has thrown it, without the wrapping of ethers. Undefined if it may be a node's. */
+function findWalletError(thrown: unknown): unknown {
+  if (thrown instanceof ChainError) return undefined
+
+  const wrapped = findRpcError(thrown)
+  if (wrapped === undefined) return thrown
+  // ethers wraps a node's errors in the same way, and nodes use the negative codes with other meanings.
+  return Number(getErrorCode(wrapped)) >= WALLET_ERROR.userRejected ? wrapped : undefined
+}
+
+/**
+ * Returns a sentence for the user if an error is one of the standard errors of wallets, and otherwise undefined.
+ * @param reason the error's own message, safe to display
+ */
+export function explainWalletError(thrown: unknown, reason: string): string | undefined {
+  const error = findWalletError(thrown)
+  if (isDeclined(error)) return DECLINED_MESSAGE
   if (isUnsupported(error)) return 'Your wallet does not support this request. Try another wallet.'
 
   const code = getErrorCode(error)
-
-  if (code === WALLET_ERROR.transactionRejected) {
-    return `Your wallet’s node rejected the transaction: ${explainError(findReason(error))}`
-  }
-
-  return MESSAGES.get(code) ?? explainError(findReason(error))
+  if (code === WALLET_ERROR.transactionRejected) return `Your wallet’s node rejected the transaction: ${reason}`
+  return MESSAGES.get(code)
 }
