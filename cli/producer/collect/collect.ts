@@ -4,21 +4,24 @@ import { join } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import { getAddress, type TransactionReceipt, VoidSigner, type Wallet, ZeroAddress } from 'ethers'
 import { type Approval, approvePlan } from '#cli/support/approve.ts'
+import { shellQuote } from '#cli/support/arguments.ts'
 import { assertDeploymentTrusted } from '#cli/support/trust.ts'
 import { getLatestView, type Network, toNetwork } from '#client/network.ts'
 import { getSeats } from '#client/pool-lifecycle.ts'
 import type { Address } from '#common/ids.ts'
 import { WalletError } from '#ethereum/execution/provider.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
 import { openWallet } from '#ethereum/keys/wallet.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { transact } from '#ethereum/transactions/transact.ts'
 import { AppError } from '#operator/app/errors.ts'
+import { isInstalledDataDir } from '#operator/app/layout.ts'
 import { assertOperatorKeyOpens, FILES, lockKeys, SIGNER_DIR } from '#operator/signer/open.ts'
 import { checkDataDirNetwork, getChainNetwork, NETWORK_FLAGS } from '../shared/network.ts'
 import { type Approve, type Chain, type LocalOperator, listOperatorKeys, withDeployment } from '../shared/producer.ts'
 import { listVerifications } from '../shared/verification.ts'
-import { type Holdings, listProducers, readHoldings } from './holdings.ts'
+import { type Holdings, isCollected, listProducers, readHoldings } from './holdings.ts'
 import { fitEthTransfer, planCollection, type Step } from './plan.ts'
 import { formatGasWarning, formatOwnerWarning, formatTopUps } from './text.ts'
 import type { CollectOutcome, CollectRequest } from './types.ts'
@@ -27,6 +30,9 @@ type Listener = { readonly approve: Approve; readonly onProgress: (line: string)
 type Key = Omit<LocalOperator, 'producer'>
 type Context = Listener & { readonly request: CollectRequest; readonly network: Network; readonly keys: readonly Key[] }
 type ApprovedStep = { readonly step: Step; readonly wallet: Wallet; readonly approval: Approval }
+
+const getKeyFile = (producerDir: string): string => join(producerDir, SIGNER_DIR, FILES.operatorKey)
+const sendsEth = ({ step }: ApprovedStep): boolean => step.transaction.value > 0n
 
 /**
  * Claims the pay and the upkeep pay of all producers in a data directory, and sends their operator keys' bETH, and on
@@ -42,7 +48,7 @@ export async function collect(request: CollectRequest, listener: Listener): Prom
   const locks: ReturnType<typeof lockKeys>[] = []
 
   try {
-    for (const { producerDir } of keys) locks.push(lockKeys(producerDir))
+    for (const { producerDir } of keys) locks.push(lockStoppedKeys(producerDir))
     return await withDeployment(request, async (chain) =>
       collectFromKeys({ ...listener, request, keys, network: await openTrustedNetwork(chain, request) }),
     )
@@ -51,11 +57,22 @@ export async function collect(request: CollectRequest, listener: Listener): Prom
   }
 }
 
+function lockStoppedKeys(producerDir: string): ReturnType<typeof lockKeys> {
+  try {
+    return lockKeys(producerDir)
+  } catch (cause) {
+    if (!(cause instanceof KeyFileError && cause.code === 'DATA_DIR_IN_USE')) throw cause
+
+    const message = `another process is using the keys in ${producerDir}. Check "Safe to restart?" in "openpools status", and then stop the operator and its signer`
+    throw new KeyFileError(cause.code, message, cause.data, { cause })
+  }
+}
+
 async function collectFromKeys(context: Context): Promise<CollectOutcome> {
   const { request, network, keys } = context
   const operators = keys.map(({ operator }) => operator)
   assertSafeRecipient(request.to, network, operators)
-  for (const operator of operators) await waitForEarlierTransactions(network, operator)
+  for (const key of keys) await waitForEarlierTransactions(context, key)
 
   const holdings = await readHoldings(network, operators, request.to)
   const { steps, topUps } = await planCollection(network, holdings, request)
@@ -97,15 +114,23 @@ function assertSafeRecipient(to: Address, { addresses }: Network, operators: rea
 }
 
 /** A transaction of the stopped operator, or of an interrupted run, can still change what there is to collect. */
-async function waitForEarlierTransactions({ provider }: Network, operator: Address): Promise<void> {
+async function waitForEarlierTransactions(
+  { request, network }: Context,
+  { operator, producerDir }: Key,
+): Promise<void> {
   try {
-    await waitForPendingTransactions(new VoidSigner(operator, provider))
+    await waitForPendingTransactions(new VoidSigner(operator, network.provider))
   } catch (error) {
     if (!(error instanceof WalletError && error.code === 'STUCK')) throw error
 
-    // The usual message advises `cancel`, which cannot open an installation's keys.
-    const problem = `the operator key ${getAddress(operator)} has a pending transaction (nonce ${error.data.nonce}), so nothing was sent`
-    const advice = 'Run this command again once it is included, which may take until gas is cheaper'
+    const { nonce } = error.data
+    const problem = `the operator key ${getAddress(operator)} has a pending transaction (nonce ${nonce}), so nothing was sent`
+    const wait = 'Run this command again once it is included, which may take until gas is cheaper'
+    const keyFlags = `--key-file ${shellQuote(getKeyFile(producerDir))} --key-password-file ${shellQuote(request.passwordFile)}`
+    // `cancel` runs as root, which never opens an installation's keys.
+    const advice = isInstalledDataDir(producerDir)
+      ? wait
+      : `${wait}. Or replace it: "openpools cancel --nonce ${nonce} ${keyFlags}"`
     throw new WalletError('STUCK', `${problem}. ${advice}`, error.data, { cause: error })
   }
 }
@@ -134,7 +159,7 @@ async function approveSteps(
     if (ownSteps.length === 0) continue
     assertOperatorKeyOpens(producerDir, password)
 
-    const wallet = openWallet({ keyFile: join(producerDir, SIGNER_DIR, FILES.operatorKey), password }).connect(provider)
+    const wallet = openWallet({ keyFile: getKeyFile(producerDir), password }).connect(provider)
     const approval = await approvePlan(
       { provider, address: wallet.address, contracts },
       {
@@ -151,10 +176,18 @@ async function approveSteps(
 }
 
 /** Sends each step once the one before it has succeeded. Returns the hashes. */
-async function sendSteps({ network, onProgress }: Context, steps: readonly ApprovedStep[]): Promise<readonly string[]> {
+async function sendSteps(
+  { request, network, keys, onProgress }: Context,
+  steps: readonly ApprovedStep[],
+): Promise<readonly string[]> {
+  const operators = keys.map(({ operator }) => operator)
   const hashes: string[] = []
 
   for (const [index, approved] of steps.entries()) {
+    // More may have arrived since the plan was made, and collecting that will need the gas.
+    if (approved === steps.find(sendsEth) && !(await readHoldings(network, operators, request.to)).every(isCollected))
+      break
+
     const receipt = await sendStep(network, approved).catch((error: unknown) => {
       onProgress('These steps are unfinished. Fix the problem below, and run this command again:')
       for (const { step } of steps.slice(index)) onProgress(`  ${step.description}.`)

@@ -26,7 +26,7 @@ export function collectCommand(): Command {
       '',
       'Stop the operator and its signer first. If you are staying, omit --include-eth, and start them again afterwards.',
       '',
-      'If any pay or bETH is left behind, the command names it and exits with status 1. It is safe to run the command again.',
+      'The command names whatever it leaves behind. It exits with status 1 if that is a producer’s pay, or over 0.0001 bETH on a key. It is safe to run it again.',
     ],
     flags: [
       // These two have no environment variable, so that no forgotten setting can decide where money goes.

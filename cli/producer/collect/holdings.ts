@@ -10,6 +10,9 @@ import { toProducerId } from '#common/parse.ts'
  */
 const MAX_PROOFS = 2_000
 
+/** Wei of bETH that may stay on a key. Otherwise a stranger could hold back all ETH by sending one wei to a key. */
+const MAX_DUST = 10n ** 14n
+
 /** An amount of bETH: its shares, and their current value in wei. */
 export type BondEther = { readonly shares: bigint; readonly value: bigint }
 
@@ -35,9 +38,12 @@ export type Holdings = {
 
 export const hasPay = ({ pay }: PaidProducer): boolean => pay.shares > 0n || pay.cdt > 0n
 
-/** Returns whether a key has nothing left but ETH. */
-export const isCollected = ({ bEth, upkeep, producer }: Holdings): boolean =>
-  bEth.shares === 0n && upkeep.shares === 0n && (producer === undefined || !hasPay(producer))
+/** Returns whether a key's bETH and upkeep pay are too small to wait for. */
+export const hasOnlyDust = ({ bEth, upkeep }: Holdings): boolean => bEth.value + upkeep.value <= MAX_DUST
+
+/** Returns whether a key has nothing left but ETH and dust. */
+export const isCollected = (key: Holdings): boolean =>
+  hasOnlyDust(key) && (key.producer === undefined || !hasPay(key.producer))
 
 export const listProducers = (holdings: readonly Holdings[]): readonly PaidProducer[] =>
   holdings.flatMap(({ producer }) => producer ?? [])

@@ -8,7 +8,7 @@ import { min, toOverdueFees } from '#ethereum/transactions/fees.ts'
 import { chooseFees, quoteGas } from '#ethereum/transactions/quote.ts'
 import { computeMaxGasLimit } from '#ethereum/transactions/transact.ts'
 import { isRevert } from '#rpc/revert.ts'
-import { type Holdings, hasPay, listProducers, type PaidProducer } from './holdings.ts'
+import { type Holdings, hasOnlyDust, hasPay, listProducers, type PaidProducer } from './holdings.ts'
 import { formatBondEther, formatPay } from './text.ts'
 import type { CollectRequest, TopUp } from './types.ts'
 
@@ -34,7 +34,7 @@ type Budget = { readonly key: Holdings; left: bigint; missing: bigint }
 
 /**
  * Lists the transactions that the keys can pay for, in the order of sending. The ETH comes last, and only if nothing
- * was left out.
+ * but dust was left out.
  * @throws InvalidArgumentError if the recipient rejects ETH, ChainError HELD_BACK, or the execution client's error.
  */
 export async function planCollection(
@@ -47,7 +47,7 @@ export async function planCollection(
   const budgets = holdings.map((key): Budget => ({ key, left: key.eth, missing: 0n }))
   const steps: Step[] = []
 
-  const addIfAffordable = (budget: Budget, group: readonly Step[]): void => {
+  const addIfAffordable = (budget: Budget, group: readonly Step[], { isOptional = false } = {}): void => {
     const gas = group.reduce((sum, { transaction }) => sum + transaction.estimate, 0n)
     if (gas === 0n) return
 
@@ -57,11 +57,14 @@ export async function planCollection(
     if (demanded <= budget.left) {
       steps.push(...group)
       budget.left -= gas * quote.gasPrice
-    } else budget.missing += demanded
+    } else if (!isOptional) budget.missing += demanded
   }
 
   // Only a key itself can move its bETH, so that gets its gas first. Any key can claim any producer's pay.
-  for (const budget of budgets) addIfAffordable(budget, await buildBondEtherSteps(network, budget.key, request.to))
+  for (const budget of budgets) {
+    const group = await buildBondEtherSteps(network, budget.key, request.to)
+    addIfAffordable(budget, group, { isOptional: hasOnlyDust(budget.key) })
+  }
 
   for (const producer of listProducers(holdings).filter(hasPay)) {
     const richest = budgets.reduce((best, budget) => (budget.left > best.left ? budget : best))
@@ -71,7 +74,7 @@ export async function planCollection(
   // Twice as much, because fees may rise before the command runs again.
   const topUps = budgets
     .filter(({ missing }) => missing > 0n)
-    .map(({ key, missing }) => ({ operator: key.operator, amount: 2n * missing }))
+    .map(({ key, missing }) => ({ operator: key.operator, amount: 2n * missing, gasPrice: quote.gasPrice }))
   if (!request.includeEth || topUps.length > 0) return { steps, topUps }
 
   for (const key of holdings.filter(({ eth }) => eth > 0n)) {

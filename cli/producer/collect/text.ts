@@ -1,7 +1,7 @@
 import { getAddress } from 'ethers'
-import { formatEth, formatExactEth, formatShortfall } from '#common/amounts.ts'
+import { formatEth, formatExactEth, formatGwei, formatShortfall } from '#common/amounts.ts'
 import { formatIds } from '#common/text.ts'
-import { type BondEther, type Holdings, hasPay, listProducers, type PaidProducer } from './holdings.ts'
+import { type BondEther, type Holdings, hasPay, isCollected, listProducers, type PaidProducer } from './holdings.ts'
 import type { CollectOutcome, CollectRequest, TopUp } from './types.ts'
 
 export const formatBondEther = ({ value }: BondEther): string => `${formatEth(value)} as bETH`
@@ -31,9 +31,9 @@ export function formatGasWarning(workingIds: readonly number[]): readonly string
 
 /** Says which keys lack gas, and what to do about it. */
 export function formatTopUps(topUps: readonly TopUp[], { includeEth }: CollectRequest): readonly string[] {
-  const lines = topUps.map(({ operator, amount }) => {
+  const lines = topUps.map(({ operator, amount, gasPrice }) => {
     const [, needed] = formatShortfall(0n, amount)
-    return `The operator key ${getAddress(operator)} has too little ETH for gas. To collect the rest, send it ${needed} and run this command again.`
+    return `The operator key ${getAddress(operator)} has too little ETH for gas at ${formatGwei(gasPrice)}. Wait for cheaper gas or send it ${needed}, and run this command again.`
   })
   return includeEth && lines.length > 0 ? [...lines, 'Until then, all ETH stays on the keys.'] : lines
 }
@@ -54,10 +54,18 @@ export function formatOutcome(
 ): readonly string[] {
   const leftovers = remaining.flatMap(listLeftovers)
   const eth = remaining.reduce((sum, key) => sum + key.eth, 0n)
-  const gasLine = `Left on the operator ${remaining.length === 1 ? 'key' : 'keys'} for gas: ${formatEth(eth)}.`
-  if (leftovers.length === 0)
-    return [transactions.length === 0 ? 'There is nothing to collect.' : 'Collected all pay and bETH.', gasLine]
+  const isDone = remaining.every(isCollected)
+  const lines: string[] = []
 
-  const advice = topUps.length > 0 ? formatTopUps(topUps, request) : ['Run this command again to collect the rest.']
-  return ['Left behind:', ...leftovers.map((line) => `  ${line}`), gasLine, ...advice]
+  if (leftovers.length > 0) lines.push('Left behind:', ...leftovers.map((line) => `  ${line}`))
+  else lines.push(transactions.length === 0 ? 'There is no pay or bETH to collect.' : 'Collected all pay and bETH.')
+
+  const keys = remaining.length === 1 ? 'key' : 'keys'
+  const reason =
+    request.includeEth && isDone ? ', because it is too little to send at the current gas price' : ' for gas'
+  if (eth > 0n) lines.push(`${formatEth(eth)} stays on the operator ${keys}${reason}.`)
+
+  if (topUps.length > 0) lines.push(...formatTopUps(topUps, request))
+  else if (!isDone) lines.push('Run this command again to collect the rest.')
+  return lines
 }

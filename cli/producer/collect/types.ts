@@ -13,8 +13,8 @@ export type CollectRequest = GasCeiling & {
   readonly testChain?: bigint | undefined
 }
 
-/** The wei that a key should get, so that it can pay for the steps that were left out. */
-export type TopUp = { readonly operator: Address; readonly amount: bigint }
+/** The wei that a key should get, so that it can pay for the steps that were left out at `gasPrice` (wei per gas). */
+export type TopUp = { readonly operator: Address; readonly amount: bigint; readonly gasPrice: bigint }
 
 export type CollectOutcome = {
   /** The hashes of the transactions, all of which have succeeded. */

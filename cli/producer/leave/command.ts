@@ -40,7 +40,7 @@ export function leaveCommand(): Command {
       '',
       'The command shows when the bond unlocks: 77 days later on mainnet. Until it is withdrawn, the bond still bears losses and penalties.',
       '"--take-bond" then pays it to the owner as bETH, including its rewards. "openpools withdraw" turns that into ETH.',
-      'Finally, "openpools collect" claims the last pay and empties the operator key: see "Leave" in docs/producers.md.',
+      'Finally, "openpools collect --to ADDRESS --include-eth" claims the last pay and empties the operator key: see "Leave" in docs/producers.md.',
       '',
       'It is safe to run the command again: completed steps are skipped.',
     ],

@@ -18,7 +18,7 @@ export function formatExitStatus(exitStatus: ExitStatus): readonly string[] {
   if (status === 'gone')
     return [
       `Producer ${producerId} has left, and its owner ${owner} has the bond. ${KEEP_RUNNING_ADVICE}.`,
-      'Then stop it, and run "openpools collect" to claim the last pay and empty the operator key. See "Leave" in docs/producers.md.',
+      'Then stop it, and run "openpools collect --to ADDRESS --include-eth" to claim the last pay and empty the operator key. See "Leave" in docs/producers.md.',
     ]
   return [
     `Producer ${producerId} is ${status}. Its bond is ${formatEth(bond)}.`,

@@ -158,10 +158,7 @@ export type LocalOperator = {
   readonly producer: ProducerId | undefined
 }
 
-/**
- * The part of `readOperators` that opens the data directory.
- * @dynamicImport by `callAsKeysOwner`
- */
+/** Lists the operator keys in a data directory. Root must call it through `callAsKeysOwner`. */
 export const listOperatorKeys = ({
   dataDir,
 }: {

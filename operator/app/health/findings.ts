@@ -181,7 +181,7 @@ export const FINDINGS = {
     subject: 'operator',
     stops: CHECK_INS,
     meaning: 'Its own producers no longer need this operator, but others may still use it as a relay.',
-    advice: `others may need this operator as a relay. ${KEEP_RUNNING_ADVICE}. Then stop it, and run "openpools collect" to claim the last pay and empty its key. See "Leave" in docs/producers.md`,
+    advice: `others may need this operator as a relay. ${KEEP_RUNNING_ADVICE}. Then stop it, and run "openpools collect --to ADDRESS --include-eth" to claim the last pay and empty its key. See "Leave" in docs/producers.md`,
     find: (facts) =>
       facts.ownProducerIds?.every((id) => facts.view?.head.producers.has(id)) &&
       listServed(facts).length === 0 &&

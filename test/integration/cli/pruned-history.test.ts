@@ -202,7 +202,7 @@ it('register writes the record, and init and doctor accept that of any producer'
 const COLLECT = `collect --yes --to 0x${'ab'.repeat(20)}`
 
 it('collect accepts the record', async () => {
-  assert.match((await run(COLLECT, verified)).stdout, /nothing to collect/)
+  assert.match((await run(COLLECT, verified)).stdout, /no pay or bETH to collect/)
 })
 
 it('collect refuses keys without a record', async (test) => {

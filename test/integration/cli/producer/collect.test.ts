@@ -73,6 +73,12 @@ const run = (flags: string, env: NodeJS.ProcessEnv = {}) =>
   })
 const collect = (flags = '', env: NodeJS.ProcessEnv = {}) => run(`--yes --to ${recipient} ${flags}`, env)
 
+/** Collects everything in this process. `approve` runs while the command waits for the user. */
+function collectWithAnswer(approve: () => Promise<void>) {
+  const request = { dataDir, passwordFile, rpcUrl: chain.rpcUrl, registry: toAddress(chain.addresses.registry) }
+  return collectInProcess({ ...request, to: toAddress(recipient), includeEth: true }, { approve, onProgress: () => {} })
+}
+
 /** Runs the command up to its question. */
 async function readSummary(flags: string): Promise<string> {
   const { stderr } = await run(flags)
@@ -161,6 +167,30 @@ describe('collect', () => {
 
     await assertEarningsArrived()
     assert.equal(await provider.getBalance(recipient), 0n)
+  })
+
+  it('keeps the ETH if more bETH has arrived since the summary', async () => {
+    const { remaining } = await collectWithAnswer(async () => void (await giveShares(first)))
+
+    assert.equal(remaining[0]?.bEth.shares, HELD_SHARES)
+    assert.equal(await provider.getBalance(recipient), 0n)
+  })
+
+  it('sends the ETH although a stranger has put dust on a key without gas', async () => {
+    await stakingPool.connect(chain.staker).transferShares(second.operator, 1)
+
+    const { status, stdout } = await collect('--include-eth')
+
+    assert.equal(status, 0)
+    assert.match(stdout, /Left behind:\n +1 wei as bETH/)
+    await assertEthArrived()
+  })
+
+  it('names ETH that is too little to send', async () => {
+    await collect()
+    await chain.networkHelpers.setBalance(first.operator, parseEther('0.00001'))
+
+    assert.match((await collect('--include-eth')).stdout, /0\.00001 ETH stays .* too little to send/)
   })
 
   it('strands no ETH because of a generous --max-gas-price', async () => {
@@ -345,11 +375,9 @@ describe('collect, next to an operator,', () => {
   })
 
   it('keeps a signer from starting while it waits for the user', async () => {
-    const { rpcUrl, addresses } = chain
-    const request = { dataDir, passwordFile, rpcUrl, registry: toAddress(addresses.registry), to: toAddress(recipient) }
     const approve = async () => (await openSigner({ dataDir, password: PASSWORD })).close()
 
-    await assert.rejects(collectInProcess(request, { approve, onProgress: () => {} }), { code: 'DATA_DIR_IN_USE' })
+    await assert.rejects(collectWithAnswer(approve), { code: 'DATA_DIR_IN_USE' })
   })
 
   it('leaves a pending transaction alone', async (t) => {
