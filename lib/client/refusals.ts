@@ -93,7 +93,7 @@ export function explainRefusal(thrown: unknown): string | undefined {
   // ethers does not know Besu's words for it.
   if (isError(thrown, 'INSUFFICIENT_FUNDS') || /upfront cost/i.test(String(findRpcError(thrown)?.message)))
     return 'Your account does not have enough ETH for the amount and the network fee.'
-  if (isDelegationLimit(thrown))
+  if (isDelegationLimit(thrown) || isDelegationLimit(findReason(thrown)))
     return 'Your account (EIP-7702) may have only one pending transaction. Wait until the last one is confirmed, then try again.'
   if (isError(thrown, 'NONCE_EXPIRED') || isError(thrown, 'REPLACEMENT_UNDERPRICED'))
     return 'A transaction with the same nonce is already pending or included. It may be this one, so check your account before you try again.'

@@ -89,6 +89,8 @@ export function findReason(error: unknown, wrappers = MAX_WRAPPERS): RpcError {
 /** Returns the error as a wallet has thrown it, without the wrapping of ethers. Undefined if it may be a node's. */
 function findWalletError(thrown: unknown): unknown {
   if (thrown instanceof ChainError) return undefined
+  // Hardhat's provider passes a node's code on without wrapping it.
+  if (Object(thrown).name === 'ProviderError' && Number(getErrorCode(thrown)) < 0) return undefined
 
   const wrapped = findRpcError(thrown)
   if (wrapped === undefined) return thrown

@@ -67,8 +67,20 @@ describe('explainError', () => {
       it(`does not blame a wallet for the code ${code} from ethers, which may be a node’s`, async () => {
         assert.doesNotMatch(explainError(await throwThroughEthers(error)), /wallet/)
       })
+
+      it(`does not blame a wallet for the code ${code} from Hardhat’s provider`, () => {
+        const thrown = Object.assign(new Error('request timed out'), { name: 'ProviderError', code })
+
+        assert.doesNotMatch(explainError(thrown), /wallet/)
+      })
     }
   }
+
+  it('explains the limit of an EIP-7702 account inside a wallet’s error', () => {
+    const limit = { code: -32_000, message: 'in-flight transaction limit reached for delegated accounts' }
+
+    assert.match(explainError(wrap(limit)), /only one pending transaction/)
+  })
 
   it('tells a user to open a wallet that has a pending request', () => {
     assert.match(explainError({ code: WALLET_ERROR.requestPending }), /already waiting in your wallet/)
