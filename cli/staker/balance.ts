@@ -83,9 +83,12 @@ const computeDailyGrowth = (balance: bigint, rate: Rate | undefined): bigint =>
     ? 0n
     : (balance * BigInt(Math.round((rate.yearly / DAYS_PER_YEAR) * RATE_SCALE))) / BigInt(RATE_SCALE)
 
-/** In a young network both periods have a similar length. The longer one then matters only if it reveals a loss. */
+/** Half a percentage point. */
+const NOTABLE_APR_GAP = 0.005
+
+/** In a young network both periods have a similar length. The longer one then matters only if it was clearly worse. */
 const addsInformation = (rate: Rate, shorter: Rate | undefined): boolean =>
-  shorter === undefined || rate.days >= 2 * shorter.days || rate.growth < Math.min(0, shorter.growth)
+  shorter === undefined || rate.days >= 2 * shorter.days || rate.yearly < shorter.yearly - NOTABLE_APR_GAP
 
 /** Returns what stakers have earned. `rates` are ordered from the shortest period to the longest. */
 export function formatRates(network: Pick<Network, 'secondsPerEpoch'>, rates: readonly Rate[]): string {

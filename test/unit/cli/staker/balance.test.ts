@@ -22,6 +22,10 @@ describe('formatRates', () => {
     })
   }
 
+  it('shows a much lower APR of a slightly longer period', () => {
+    assert.match(formatRates(MAINNET, [week, createRate(13, 0.002)]), /0\.20% APR over the last 13 days$/)
+  })
+
   it('shows a loss that came just before the last week', () => {
     const loss = createRate(10, -0.365)
 
