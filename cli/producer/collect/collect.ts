@@ -130,7 +130,7 @@ async function waitForEarlierTransactions(
     // `cancel` runs as root, which never opens an installation's keys.
     const advice = isInstalledDataDir(producerDir)
       ? wait
-      : `${wait}. Or replace it: "openpools cancel --nonce ${nonce} ${keyFlags}"`
+      : `${wait}. Or replace it, with the same --rpc-url: "openpools cancel --nonce ${nonce} ${keyFlags}"`
     throw new WalletError('STUCK', `${problem}. ${advice}`, error.data, { cause: error })
   }
 }

@@ -61,8 +61,8 @@ export function formatOutcome(
   else lines.push(transactions.length === 0 ? 'There is no pay or bETH to collect.' : 'Collected all pay and bETH.')
 
   const keys = remaining.length === 1 ? 'key' : 'keys'
-  const reason =
-    request.includeEth && isDone ? ', because it is too little to send at the current gas price' : ' for gas'
+  const isTooLittle = request.includeEth && isDone && transactions.length === 0
+  const reason = isTooLittle ? ', because it is too little to send at the current gas price' : ''
   if (eth > 0n) lines.push(`${formatEth(eth)} stays on the operator ${keys}${reason}.`)
 
   if (topUps.length > 0) lines.push(...formatTopUps(topUps, request))
