@@ -45,11 +45,23 @@ const SET_UP = `
   printf '#!/bin/sh\\necho 4711\\n' > /usr/local/bin/systemctl; chmod 755 /usr/local/bin/systemctl
   echo ready; read end`
 
+function listOpenFiles(pid: string): readonly string[] {
+  return readdirSync(`/proc/${pid}/fd`).flatMap((descriptor) => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${descriptor}`)
+    } catch (error) {
+      // The process may still be loading modules, and have closed this file since the listing.
+      if (Object(error).code === 'ENOENT') return []
+      throw error
+    }
+  })
+}
+
 /** What a process of the signer's user has that would let a compromised signer get at root. */
 function findLeaks(pid: string): readonly string[] {
   const read = (name: string) => readFileSync(`/proc/${pid}/${name}`, 'utf8')
   const [, , , , terminal] = read('stat').split(') ').at(-1)?.split(' ') ?? []
-  const files = readdirSync(`/proc/${pid}/fd`).map((descriptor) => readlinkSync(`/proc/${pid}/fd/${descriptor}`))
+  const files = listOpenFiles(pid)
   return [
     ...(terminal === '0' ? [] : ['a controlling terminal']),
     ...files.filter((file) => /^\/dev\/(pts|tty)|owner\.key$/.test(file)),
