@@ -219,7 +219,7 @@ describe('collect', () => {
     await assertEarningsArrived()
   })
 
-  it('signs nothing if the node changes its chain for the verification', async (t) => {
+  it('stops before its question if the node changes its chain for the verification', async (t) => {
     let answers = 0
     const node = await startNode(
       t,
@@ -227,7 +227,7 @@ describe('collect', () => {
       (method, result) => (method === 'eth_chainId' && ++answers === 1 ? '0x1' : result),
     )
 
-    assert.match((await collect(node)).stderr, /reported chain 1, and then chain 31337/)
+    assert.match((await run(`--to ${recipient} ${node}`)).stderr, /reported chain 1, and then chain 31337/)
   })
 })
 
