@@ -253,9 +253,23 @@ export type PrintedCall = {
 export const stripPeerId = (peerAddress: string): string => peerAddress.split('/p2p/', 1)[0] ?? ''
 
 /**
+ * Drops the lines that a terminal shows before the first transaction. Later text stays, and fails to parse: it may
+ * separate this run from an earlier one in the scrollback, such as an irreversible `leave`.
+ * @throws TypeError if a dropped line is the end of a transaction, whose beginning the user did not copy.
+ */
+function skipSummary(text: string): string {
+  const lines = text.split('\n').map((line) => line.trim())
+  const first = lines.findIndex((line) => line.startsWith('{'))
+  if (first === -1 || lines.slice(0, first).some((line) => line.endsWith('}')))
+    throw new TypeError('the first transaction is missing or incomplete')
+  return lines.slice(first).join('\n')
+}
+
+/**
  * Parses the transactions that `openpools register`, `leave` or `add-bond` has printed with `--print`. Returns
  * undefined if one of them is for another network, or transfers ETH to an account that is neither among `operators` nor
  * registered earlier in the same text, or if the transfers add up to more than `MAX_PASTED_GAS`.
+ * @param text The output of one run, with or without the summary that precedes its transactions.
  * @param operators The operator addresses of the user's producers.
  */
 export function parsePrintedCalls(
@@ -301,7 +315,9 @@ export function parsePrintedCalls(
   }
 
   try {
-    return text.split(/(?<=})\s*(?={)/).map(parseCall)
+    return skipSummary(text)
+      .split(/(?<=})\s*(?={)/)
+      .map(parseCall)
   } catch {
     return undefined
   }

@@ -26,6 +26,28 @@ it('parsePrintedCalls parses one transaction per line', () => {
   )
 })
 
+it('parsePrintedCalls skips what a terminal shows before the first transaction', () => {
+  const summary = '$ openpools leave --print\r\nNote: a node answered {"error":1}.\r\n  owner    0xab\r\n'
+
+  const read = parsePrintedCalls(network, `${summary}${printed(moving)}\r\n${printed(leaving)}\r\n`)
+
+  assert.deepEqual(
+    read?.map(({ call }) => call.data),
+    [moving, leaving],
+  )
+})
+
+for (const [title, text] of [
+  ['text between two runs', `${printed(leaving)}\n$ openpools register --print\n${printed(moving)}`],
+  ['text after the last transaction', `${printed(moving)}\n$ `],
+  ['a first transaction that lacks its beginning', `${printed(leaving).slice(1)}\n${printed(moving)}`],
+  ['a first transaction that lacks its end', `${printed(leaving).slice(0, -1)}\n${printed(moving)}`],
+] as const) {
+  it(`parsePrintedCalls refuses ${title}`, () => {
+    assert.equal(parsePrintedCalls(network, text), undefined)
+  })
+}
+
 it('parsePrintedCalls returns undefined for another network, and for calls that the command line never prints', () => {
   const refused = [
     printed(moving, otherContract),
