@@ -12,6 +12,11 @@ export class ConfirmError extends OpenPoolsError<'NO_TERMINAL' | 'DECLINED'> {}
 
 export const yes = (): Option => new Option('-y, --yes', 'skip the confirmation')
 
+/** Prints a summary to stderr, which leaves stdout to the result or to the transactions of --print. */
+export function showSummary(summary: readonly string[]): void {
+  process.stderr.write(summary.map((line) => `${line}\n`).join(''))
+}
+
 /**
  * Prints a summary to stderr, and asks whether to go on, unless --yes was given. Call it before
  * anything is sent or changed.
@@ -19,7 +24,7 @@ export const yes = (): Option => new Option('-y, --yes', 'skip the confirmation'
  */
 export async function confirm(summary: readonly string[], flags: { readonly yes?: true }): Promise<void> {
   if (isDetachedFromRoot()) return confirmThroughRoot(summary)
-  process.stderr.write(summary.map((line) => `${line}\n`).join(''))
+  showSummary(summary)
   if (flags.yes === true) return
 
   if (process.stdin.isTTY !== true) {

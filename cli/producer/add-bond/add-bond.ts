@@ -1,6 +1,5 @@
 import type { TestChainFlag } from '#cli/support/flags.ts'
 import { END_DATE_NOTICE, explainTopUp } from '#client/notices.ts'
-import { REVERT_MESSAGES } from '#client/reverts.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { ProducerId, Root } from '#common/ids.ts'
 import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
@@ -19,6 +18,7 @@ import {
   verifyChain,
   withDeployment,
 } from '../shared/producer.ts'
+import { type Show, simulateUnsent } from '../shared/unsent.ts'
 
 type BondRequest = ProducerRequest &
   TestChainFlag & {
@@ -54,54 +54,32 @@ export function addBond(
     // An interrupted call may have left a pending payment. Wait for it, so that nothing is paid twice.
     await waitForPendingTransactions(wallet)
 
-    const { missing, explanation } = await readShortfall(chain, producerId)
+    const { missing, call, summary } = await planTopUp(chain, verified, producerId)
     if (missing === 0n) return { producerId, missing, transaction: null }
 
-    const summary = [
-      `Pay ${formatEth(missing)} into the bond of producer ${producerId}. The bond belongs to its owner.`,
-      explanation,
-      END_DATE_NOTICE.join(': '),
-    ]
-    return {
-      producerId,
-      missing,
-      transaction: await sendApproved(wallet, buildAddBond(verified, producerId, missing), {
-        summary,
-        approve,
-        maxGasPrice: request.maxGasPrice,
-      }),
-    }
+    const transaction = await sendApproved(wallet, call, { summary, approve, maxGasPrice: request.maxGasPrice })
+    return { producerId, missing, transaction }
   })
 }
 
 /**
- * Returns the transaction that `addBond` would send. Undefined if nothing is missing.
- * @param explain is told what the transaction pays for
+ * Returns the transaction that `addBond` would send, and shows its summary. Undefined if nothing is missing.
+ * @throws Like `addBond`.
  */
-export function buildAddBondTransaction(
-  request: BondRequest,
-  explain: (text: string) => void = () => {},
-): Promise<UnsentTransaction | undefined> {
+export function buildAddBondTransaction(request: BondRequest, show?: Show): Promise<UnsentTransaction | undefined> {
   return withDeployment(request, async (chain) => {
     const verified = await verifyChain(chain, request)
     const producerId = await findProducer(chain, request.producer)
     if (request.owner !== undefined) await assertOwner(chain, producerId, request.owner)
 
-    const { missing, explanation } = await readShortfall(chain, producerId)
+    const { missing, owner, call, summary } = await planTopUp(chain, verified, producerId)
     if (missing === 0n) return undefined
 
-    // A wallet would show only that the transaction fails.
-    if (await chain.read('stakingPool', 'isWoundDown')) throw new AppError('REFUSED', REVERT_MESSAGES.WoundDown())
-    if (await chain.read('stakingPool', 'isSlashingPaused'))
-      throw new AppError('REFUSED', REVERT_MESSAGES.SlashingPauseActive())
-
-    explain(explanation)
-    return buildAddBond(verified, producerId, missing)
+    const warning = await simulateUnsent(chain.provider, owner, call)
+    show?.([...summary, ...warning])
+    return call
   })
 }
-
-const buildAddBond = (deployment: VerifiedDeployment, producerId: ProducerId, missing: bigint): UnsentTransaction =>
-  buildBondPayment(deployment, 'addBond', [producerId], missing)
 
 async function assertOwner({ read }: Chain, producerId: ProducerId, expected: string): Promise<void> {
   const { owner } = await read('producers', 'producer', producerId)
@@ -111,7 +89,8 @@ async function assertOwner({ read }: Chain, producerId: ProducerId, expected: st
   throw new AppError('OTHER_PRODUCER', message, { producerId, owner })
 }
 
-async function readShortfall({ read, deployment }: Chain, producerId: ProducerId) {
+/** Reads the wei that a bond lacks, and returns the call that pays them with its summary. */
+async function planTopUp({ read, deployment }: Chain, verified: VerifiedDeployment, producerId: ProducerId) {
   const producer = await read('producers', 'producer', producerId)
   if (producer.leftAt !== 0n)
     throw new AppError('REFUSED', `producer ${producerId} has left: nothing can be added to its bond`)
@@ -119,6 +98,11 @@ async function readShortfall({ read, deployment }: Chain, producerId: ProducerId
   const held = await read('stakingPool', 'getPooledEthByShares', producer.shares)
   const { parameters } = deployment
   const missing = computeBondShortfall(producer, { held, full: parameters.bond })
-  const explanation = explainTopUp(parameters, { missing, penalties: producer.penalties }, { ether: formatEth })
-  return { missing, explanation }
+  const summary = [
+    `Pay ${formatEth(missing)} into the bond of producer ${producerId}. The bond belongs to its owner.`,
+    explainTopUp(parameters, { missing, penalties: producer.penalties }, { ether: formatEth }),
+    END_DATE_NOTICE.join(': '),
+  ]
+  const call = buildBondPayment(verified, 'addBond', [producerId], missing)
+  return { missing, owner: producer.owner, call, summary }
 }

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { command } from '#cli/support/command.ts'
-import { confirm, yes } from '#cli/support/confirm.ts'
+import { confirm, showSummary, yes } from '#cli/support/confirm.ts'
 import {
   json,
   maxGasPrice,
@@ -74,7 +74,7 @@ export function addBondCommand(): Command {
     const request = { rpcUrl, registry, producer, owner, maxGasPrice: flags.maxGasPrice, testChain: flags.testChain }
 
     if (flags.print) {
-      const transaction = await buildAddBondTransaction(request, console.error)
+      const transaction = await buildAddBondTransaction(request, showSummary)
       return print({
         // A transaction is always printed as JSON.
         json: flags.json ?? transaction !== undefined,

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { command } from '#cli/support/command.ts'
-import { confirm, yes } from '#cli/support/confirm.ts'
+import { confirm, showSummary, yes } from '#cli/support/confirm.ts'
 import {
   json,
   maxGasPrice,
@@ -12,6 +12,7 @@ import {
   type TestChainFlag,
   testChain,
 } from '#cli/support/flags.ts'
+import { rewriteCommandName } from '#cli/support/invocation.ts'
 import { print } from '#cli/support/print.ts'
 import { withPassword } from '#cli/support/prompt.ts'
 import { KEEP_RUNNING_ADVICE } from '#client/operator/answers.ts'
@@ -70,7 +71,12 @@ export function leaveCommand(): Command {
       maxGasPrice: flags.maxGasPrice,
       withdrawBond: flags.takeBond === true,
     }
-    if (flags.print) return print({ json: true, text: [], data: await buildLeaveTransaction(request) })
+
+    if (flags.print) {
+      const { exitStatus, transaction } = await buildLeaveTransaction(request, showSummary)
+      if (transaction === undefined) return console.error(rewriteCommandName(formatExitStatus(exitStatus).join('\n')))
+      return print({ json: true, text: [], data: transaction })
+    }
 
     if (flags.status !== true && keyFile === undefined) {
       const message =

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isError } from 'ethers'
+import { isError, ZeroAddress } from 'ethers'
 import { formatError } from '#client/format-error.ts'
 import { UNATTENDED_MAX_GAS_PRICE } from '#client/gas.ts'
 import { getStanding } from '#client/network-state.ts'
@@ -23,6 +23,7 @@ import {
   type UnsentTransaction,
   withDeployment,
 } from '../shared/producer.ts'
+import { type Show, simulateUnsent } from '../shared/unsent.ts'
 
 const POLL_INTERVAL_MS = 4_000
 
@@ -107,17 +108,9 @@ export async function leave(
       }
     }
 
-    const { status, bond, owner, refusal, bondUnlocksAt } = await read()
-    const call = buildTransaction(chain, producerId, request)
-    const summary = request.withdrawBond
-      ? [`Withdraw the bond of producer ${producerId}, ${formatEth(bond)} as bETH, to its owner ${owner}.`]
-      : [
-          `Producer ${producerId} leaves. This is final. It still finishes its current terms.`,
-          // Only a wind-down unlocks the bond of a producer that has not left.
-          refusal === null
-            ? `The network is wound down, so its bond of ${formatEth(bond)} is unlocked. "--take-bond" leaves and withdraws it in one step.`
-            : `Its bond of ${formatEth(bond)} unlocks on ${formatTime(bondUnlocksAt)}. Until it is withdrawn, it bears losses and penalties.`,
-        ]
+    const before = await read()
+    const { status, refusal } = before
+    const { call, summary, isDone } = planStep(chain, before, request)
     // Ask for approval before the wait: nobody will be at the terminal when it ends weeks later.
     const isDeferred = wait && request.withdrawBond && files !== undefined && status === 'leaving' && refusal !== null
     let { maxGasPrice } = request
@@ -133,7 +126,7 @@ export async function leave(
 
     let transaction: Root | null = null
 
-    if (files !== undefined && status !== 'gone' && (request.withdrawBond || status === 'active')) {
+    if (files !== undefined && !isDone) {
       const wallet = openWallet(files, chain.provider)
       const send = () =>
         sendApproved(wallet, call, {
@@ -151,17 +144,47 @@ export async function leave(
   })
 }
 
-/** Returns the transaction that `leave` would send. */
-export function buildLeaveTransaction(request: LeaveRequest): Promise<UnsentTransaction> {
-  return withDeployment(request, async (chain) =>
-    buildTransaction(chain, await findProducer(chain, request.producer), request),
-  )
+/**
+ * Returns the transaction that `leave` would send, and shows its summary. There is none if the step is already done.
+ * @throws Like `leave`.
+ */
+export function buildLeaveTransaction(
+  request: LeaveRequest,
+  show: Show,
+): Promise<{ readonly exitStatus: ExitStatus; readonly transaction?: UnsentTransaction }> {
+  return withDeployment(request, async (chain) => {
+    const exitStatus = await readExitStatus(chain, await findProducer(chain, request.producer))
+    const { call, summary, isDone } = planStep(chain, exitStatus, request)
+    if (isDone) return { exitStatus }
+
+    // Anyone can withdraw the bond for its owner, and some clients cannot simulate a call from a contract such as a Safe.
+    const sender = request.withdrawBond ? ZeroAddress : exitStatus.owner
+    show([...summary, ...(await simulateUnsent(chain.provider, sender, call))])
+    return { exitStatus, transaction: call }
+  })
 }
 
-const buildTransaction = (chain: Chain, producerId: ProducerId, { withdrawBond }: LeaveRequest): UnsentTransaction =>
-  withdrawBond
-    ? buildProducersCall(chain, 'withdrawBond', [producerId])
-    : buildProducersCall(chain, 'leaveNetwork', [producerId])
+/** Returns the call for the requested step, its summary, and whether the producer has already taken that step. */
+function planStep(chain: Chain, exitStatus: ExitStatus, { withdrawBond }: LeaveRequest) {
+  const { producerId, status, bond, owner, refusal, bondUnlocksAt } = exitStatus
+
+  if (withdrawBond) {
+    return {
+      call: buildProducersCall(chain, 'withdrawBond', [producerId]),
+      summary: [`Withdraw the bond of producer ${producerId}, ${formatEth(bond)} as bETH, to its owner ${owner}.`],
+      isDone: status === 'gone',
+    }
+  }
+
+  const summary = [
+    `Producer ${producerId} leaves. This is final. It still finishes its current terms.`,
+    // Only a wind-down unlocks the bond of a producer that has not left.
+    refusal === null
+      ? `The network is wound down, so its bond of ${formatEth(bond)} is unlocked. "--take-bond" leaves and withdraws it in one step.`
+      : `Its bond of ${formatEth(bond)} unlocks on ${formatTime(bondUnlocksAt)}. Until it is withdrawn, it bears losses and penalties.`,
+  ]
+  return { call: buildProducersCall(chain, 'leaveNetwork', [producerId]), summary, isDone: status !== 'active' }
+}
 
 async function readExitStatus({ provider, deployment, read }: Chain, producerId: ProducerId): Promise<ExitStatus> {
   const [record, refusal] = await Promise.all([

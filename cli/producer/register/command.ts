@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { command } from '#cli/support/command.ts'
-import { confirm, yes } from '#cli/support/confirm.ts'
+import { confirm, showSummary, yes } from '#cli/support/confirm.ts'
 import {
   dataDir,
   flag,
@@ -114,12 +114,13 @@ export function registerCommand(): Command {
       if (bondOwner === undefined)
         throw new InvalidArgumentError('no owner given for the bond: pass --owner with --print')
 
-      const transactions = await buildRegistrationTransactions({ ...flags, owner: bondOwner })
-      for (const data of transactions) print({ json: true, text: [], data })
-
+      const transactions = await buildRegistrationTransactions({ ...flags, owner: bondOwner }, showSummary)
       const advice =
-        'Nothing was sent. Send these transactions from the owner’s wallet, for example on the "Run validators" screen of "openpools page".'
+        'Nothing was sent. Send the transactions below from the owner’s wallet, for example on the "Run validators" screen of "openpools page".'
       if (process.stderr.isTTY) process.stderr.write(`${advice}\n`)
+
+      // The transactions come last, because the page accepts no text after the first of them.
+      for (const data of transactions) print({ json: true, text: [], data })
       return
     }
 

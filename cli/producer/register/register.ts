@@ -1,6 +1,7 @@
 import type { JsonRpcProvider, TransactionReceipt, Wallet } from 'ethers'
 import { approvePlan } from '#cli/support/approve.ts'
 import type { TestChainFlag } from '#cli/support/flags.ts'
+import { rewriteCommandName } from '#cli/support/invocation.ts'
 import { toVerificationRecord } from '#cli/support/trust.ts'
 import { decodeEvent, getEventTopic } from '#client/events.ts'
 import { formatError } from '#client/format-error.ts'
@@ -38,6 +39,7 @@ import {
   verifyChain,
   withDeployment,
 } from '../shared/producer.ts'
+import { type Show, simulateUnsent } from '../shared/unsent.ts'
 import { recordVerification } from '../shared/verification.ts'
 import { type Consent, getConsents, getPeerAddresses } from './registration-keys.ts'
 
@@ -82,6 +84,9 @@ export type RegistrationResult = {
   readonly fundingFailure: string | null
 }
 
+/** Transactions to print, and what to tell the user about them. */
+type PrintedPlan = { readonly summary: readonly string[]; readonly transactions: readonly UnsentTransaction[] }
+
 type RegistrationContext = Chain & {
   readonly verified: VerifiedDeployment
   /** The operators of the data directory. */
@@ -118,8 +123,7 @@ export async function register(
     const context = await initial.reread()
     const { provider, deployment } = context
     const owner = toAddress(wallet.address)
-    const { chain, parameters } = deployment
-    const { bond, unbondingPeriod } = parameters
+    const { bond } = deployment.parameters
 
     if (request.owner !== undefined && request.owner !== owner) {
       const message = `--owner is ${request.owner}, but ${request.wallet.keyFile} has the key of ${owner}: add --print for an external wallet`
@@ -135,31 +139,14 @@ export async function register(
       operator: consent.operator,
       signingKey: consent.signingKey,
     }))
-    const count = calls.length
-    await assertAffords(wallet, { bond, count, fundOperator: funding })
+    await assertAffords(wallet, { bond, count: calls.length, fundOperator: funding })
     // Simulate first, so that the user is not asked about a registration that would revert.
     if (calls[0] !== undefined) await wallet.call(calls[0].call).catch(rethrowAsRefused)
 
-    const bonds = calls.reduce((sum, { call }) => sum + call.value, 0n)
+    const registrations = calls.map(({ call }) => call)
     const transfer = { to: payer, data: '0x', value: funding }
-    const transactions = [...calls.map(({ call }) => call), ...(funding > 0n ? [transfer] : [])]
-    const registration = [
-      `Register ${count === 1 ? '1 producer' : `${count} producers`} ${request.address ? `at ${request.address}` : 'without an address'}, in the network ${request.registry} of chain ${context.chainId}.`,
-      `  bond     ${formatEth(bonds)}, locked until ${formatRoughDuration(unbondingPeriod * chain.slotsPerEpoch * chain.secondsPerSlot)} after you leave`,
-      '           Penalties can take it, and it bears a loss of any pool before stakers do',
-      ...(isLocalChain(context.chainId)
-        ? []
-        : [
-            '  node     Your beacon node will store blob data for the whole balance of your pools, and will not store less later',
-            `           ${describeExpectedCustody(parameters, context.operators.length)}`,
-          ]),
-      `  end date ${END_DATE_NOTICE[1]}`,
-      `  owner    ${owner}`,
-    ]
-    const summary = [
-      ...(count > 0 ? registration : ['All producers are registered.']),
-      ...(funding > 0n ? [`  operator ${formatEth(funding)} to ${payer}, for its gas`] : []),
-    ]
+    const transactions = [...registrations, ...(funding > 0n ? [transfer] : [])]
+    const summary = summarize(context, { ...request, owner }, registrations, transfer)
     const approval = await approvePlan(
       { provider, address: owner, contracts: context.verified.addresses },
       { summary, transactions },
@@ -192,30 +179,89 @@ export async function register(
 }
 
 /**
- * Returns unsigned transactions for an external wallet, in this order:
+ * Shows the summary that `register` would ask about, and returns unsigned transactions for an external wallet, in this
+ * order:
  * - address changes of registered producers, which only the owner can send;
- * - the registrations, which anybody can send;
+ * - the registrations, which anyone can send;
  * - the funding of the operator's gas, if its balance is low.
+ *
+ * If the contracts refuse the registrations, the address changes are still returned, because they can be urgent.
  * @throws Like `register`.
  */
 export function buildRegistrationTransactions(
   request: RegistrationOptions & Pick<RegisterRequest, 'fundOperator'> & { readonly owner: Address },
+  show?: Show,
 ): Promise<readonly UnsentTransaction[]> {
   return withRegistrationContext(request, async (context) => {
-    const addressChanges = request.address === undefined ? [] : await buildAddressChanges(context)
-    const { payer, funding: value } = await planFunding(request, context)
-    if (addressChanges.length === 0 && value === 0n) await assertAnyUnregistered(context)
+    const { owner } = request
+    const changes = await planAddressChanges(context, request.address)
+    const hasChanges = changes.transactions.length > 0
+    const { payer, funding } = await planFunding(request, context)
+    if (!hasChanges && funding === 0n) await assertAnyUnregistered(context)
     await recordVerification(request, toVerificationRecord(context.verified))
 
-    const transfer = { chainId: context.chainId, to: payer, data: '0x', value } as const
-    return [
-      ...addressChanges,
-      ...(await context.getConsents(request.owner)).map((consent) =>
-        buildRegisterCall(context, consent, request.owner),
-      ),
-      ...(value > 0n ? [transfer] : []),
-    ]
+    const registrations = (await context.getConsents(owner)).map((consent) =>
+      buildRegisterCall(context, consent, owner),
+    )
+    let warning: readonly string[]
+
+    try {
+      warning = await simulateRegistrations(context, owner, registrations)
+    } catch (error) {
+      if (!hasChanges) rethrowAsRefused(error)
+
+      const reason = `No registration is printed, because the contracts would refuse it: ${formatError(error)}`
+      show?.([...changes.summary, rewriteCommandName(reason)])
+      return changes.transactions
+    }
+
+    const transfer = { chainId: context.chainId, to: payer, data: '0x', value: funding } as const
+    show?.([...changes.summary, ...summarize(context, request, registrations, transfer), ...warning])
+    return [...changes.transactions, ...registrations, ...(funding > 0n ? [transfer] : [])]
   })
+}
+
+/** Does `simulateUnsent` for each registration, until the client cannot simulate one. */
+async function simulateRegistrations(
+  { provider }: RegistrationContext,
+  owner: Address,
+  registrations: readonly UnsentTransaction[],
+): Promise<readonly string[]> {
+  for (const registration of registrations) {
+    const warning = await simulateUnsent(provider, owner, registration)
+    if (warning.length > 0) return warning
+  }
+
+  return []
+}
+
+/** Says what the owner commits to with these registrations, and with the transfer for the operator's gas. */
+function summarize(
+  { chainId, deployment: { chain, parameters }, operators }: RegistrationContext,
+  { address, registry, owner }: RegistrationOptions & { readonly owner: Address },
+  registrations: readonly UnsentTransaction[],
+  transfer: Pick<UnsentTransaction, 'to' | 'value'>,
+): readonly string[] {
+  const count = registrations.length
+  const bonds = registrations.reduce((sum, { value }) => sum + value, 0n)
+  const unbondingSeconds = parameters.unbondingPeriod * chain.slotsPerEpoch * chain.secondsPerSlot
+  const registration = [
+    `Register ${count === 1 ? '1 producer' : `${count} producers`} ${address ? `at ${address}` : 'without an address'}, in the network ${registry} of chain ${chainId}.`,
+    `  bond     ${formatEth(bonds)}, locked until ${formatRoughDuration(unbondingSeconds)} after you leave`,
+    '           Penalties can take it, and it bears a loss of any pool before stakers do',
+    ...(isLocalChain(chainId)
+      ? []
+      : [
+          '  node     Your beacon node will store blob data for the whole balance of your pools, and will not store less later',
+          `           ${describeExpectedCustody(parameters, operators.length)}`,
+        ]),
+    `  end date ${END_DATE_NOTICE[1]}`,
+    `  owner    ${owner}`,
+  ]
+  return [
+    ...(count > 0 ? registration : ['All producers are registered.']),
+    ...(transfer.value > 0n ? [`  operator ${formatEth(transfer.value)} to ${transfer.to}, for its gas`] : []),
+  ]
 }
 
 /** Decides how much ETH to send to the account that pays the operator's gas. */
@@ -306,20 +352,33 @@ async function assertAnyUnregistered({ operators, missing, read }: RegistrationC
   throw new AppError('ALREADY_REGISTERED', message, { producer: operators[0]?.producer })
 }
 
-/** Returns a `setPeerAddress` transaction for each producer that is registered with another address. */
-async function buildAddressChanges(context: RegistrationContext): Promise<readonly UnsentTransaction[]> {
-  const addressChanges: UnsentTransaction[] = []
+/**
+ * Plans a `setPeerAddress` transaction for each producer that is registered with another address.
+ * @param address Undefined if the user has named none, which changes nothing.
+ * @throws Like `simulateUnsent`.
+ */
+async function planAddressChanges(context: RegistrationContext, address: string | undefined): Promise<PrintedPlan> {
+  const summary: string[] = []
+  const transactions: UnsentTransaction[] = []
+  if (address === undefined) return { summary, transactions }
 
   for (const { operator, producer } of context.operators) {
     if (producer === undefined) continue
 
-    const { peerAddress, isBondWithdrawn } = await context.read('producers', 'producer', producer)
+    const { owner, peerAddress, isBondWithdrawn } = await context.read('producers', 'producer', producer)
     const wanted = replaceAddress(context.getPeerAddress(operator), peerAddress)
-    if (!isBondWithdrawn && wanted !== peerAddress)
-      addressChanges.push(buildProducersCall(context, 'setPeerAddress', [producer, wanted]))
+    if (isBondWithdrawn || wanted === peerAddress) continue
+
+    const call = buildProducersCall(context, 'setPeerAddress', [producer, wanted])
+    transactions.push(call)
+    summary.push(
+      `Change the address of producer ${producer}. Others will reach it ${address ? `at ${address}` : 'through relays'}.`,
+      `  owner    ${owner}, which has to send this change`,
+      ...(await simulateUnsent(context.provider, owner, call)),
+    )
   }
 
-  return addressChanges
+  return { summary, transactions }
 }
 
 /** @throws WalletError BALANCE_TOO_LOW unless the owner has enough for the bond, the transfer and the gas. */

@@ -1,0 +1,87 @@
+// An owner copies a command's output from a real terminal into the page.
+import assert from 'node:assert/strict'
+import { execFile, spawnSync } from 'node:child_process'
+import { readFileSync, rmSync } from 'node:fs'
+import { after, before, describe, it } from 'node:test'
+import { promisify } from 'node:util'
+import { Wallet } from 'ethers'
+import { shellQuote } from '#cli/support/arguments.ts'
+import { ETH } from '#test/support/browser/active-network.ts'
+import { CHROMIUM } from '#test/support/browser/browser.ts'
+import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
+import { openVisit, type Visit } from '#test/support/browser/visit.ts'
+import { createCommandCases } from '#test/support/command-cases.ts'
+import { memoryFolder } from '#test/support/memory-folder.ts'
+import { SMALL } from '#test/support/network/network.ts'
+
+const HAS_SCRIPT = spawnSync('script', ['-qec', 'true', '/dev/null']).status === 0
+
+describe('the paste box', {
+  skip:
+    (CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"') ||
+    (!HAS_SCRIPT && 'this system has no "script" of util-linux'),
+}, () => {
+  const folder = memoryFolder('open-pools-paste-')
+  let chain: ServedNetwork
+  let visit: Visit
+  let env: NodeJS.ProcessEnv
+
+  // The owner has a producer with a penalty, and the keys of a second one that is not registered.
+  before(async () => {
+    chain = await serveNetwork({ parameters: SMALL })
+
+    const { createUser, init } = createCommandCases(chain, { ...chain, beaconUrl: '', folder })
+    const owner = await createUser()
+    await init(owner, 1)
+
+    const [{ producerId }] = JSON.parse((await owner.succeed('register --json')).stdout).producers
+    await chain.producers.connect(await chain.as(chain.addresses.pools)).penalize([producerId], ETH / 10n, 2)
+    await init(owner, 2)
+    env = { ...owner.env, PATH: process.env.PATH, OPENPOOLS_OWNER: owner.address }
+
+    const user = new Wallet(readFileSync(`${owner.path}.key`, 'utf8'), chain.provider)
+    visit = await openVisit({ ...chain, registry: chain.addresses.registry, user })
+    await visit.to('producer')
+    await visit.connect()
+    await visit.page.getByText('Change the address, or register').click()
+  })
+  after(async () => {
+    await visit?.close()
+    chain?.close()
+    rmSync(folder, { recursive: true })
+  })
+
+  /** Returns all that a terminal shows of a command: stderr and stdout, in the order in which they were written. */
+  async function runInTerminal(line: string): Promise<string> {
+    const command = `${shellQuote(process.execPath)} --no-warnings cli/main.ts ${line} --print`
+    return (await promisify(execFile)('script', ['-qec', command, '/dev/null'], { env })).stdout
+  }
+
+  const paste = (text: string) => visit.page.getByLabel('Paste its output').fill(text)
+
+  for (const [line, button] of [
+    ['register', 'Register a producer'],
+    ['register --address 127.0.0.1', 'Send all 2 transactions'],
+    ['add-bond', 'Top up the bond'],
+    ['leave', 'Leave the network'],
+  ] as const) {
+    it(`accepts all that "${line}" prints in a terminal`, async () => {
+      const output = await runInTerminal(line)
+      assert.match(output, /^[A-Z]/, 'the output begins with a summary')
+
+      await paste(output)
+
+      await visit.page
+        .locator('details', { has: visit.page.locator('textarea') })
+        .getByRole('button', { name: button })
+        .waitFor()
+    })
+  }
+
+  it('refuses a registration that has an earlier "leave" in its scrollback', async () => {
+    await paste(`${await runInTerminal('leave')}${await runInTerminal('register')}`)
+
+    await visit.waitForText('Copy only one run')
+    assert.equal(await visit.button(/^Send all/).count(), 0)
+  })
+})
