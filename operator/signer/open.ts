@@ -37,13 +37,13 @@ import { openShareStore, type ShareStore } from './keys/share-store.ts'
 import { createSigningKey } from './keys/signing-key.ts'
 import { createTransactionSigner } from './keys/transactions.ts'
 import { createTypedOperatorKey } from './keys/typed-messages.ts'
-import { watchClockJumps } from './protection/clock-jumps.ts'
 import { createDatabase, openDatabase } from './protection/database.ts'
 import { openGate } from './protection/gate.ts'
 import { createInterchange, type Interchange } from './protection/interchange.ts'
 import { createLastSignedQuery } from './protection/last-signed.ts'
 import { createRecordRateLimit } from './protection/record-rate-limit.ts'
 import { openReservations, readBootId } from './protection/reservations.ts'
+import { openRollbackRules } from './protection/rollback-rules.ts'
 import { createShareTerms } from './protection/share-terms.ts'
 import { createSlashingProtection } from './protection/slashing-protection.ts'
 import { createValidatorKeys } from './protection/validator-keys.ts'
@@ -325,15 +325,11 @@ export async function openSigner(options: {
     const protection = createSlashingProtection(database, reservations)
     const validatorKeys = createValidatorKeys(database, protection)
 
-    const raiseWatermarks = (): void => {
-      for (const { info } of shareStore.list()) protection.raiseWatermark(info.groupKey, reservations.lost)
-    }
+    // Without a chain the signer only serves a CLI command of its own user, whose slots need no check.
+    const checkScope = (scope: SigningScope): void => chain && assertNotInFuture(scope, chainTracker.getState())
+    const rollback = openRollbackRules({ database, reservations, protection, shares: shareStore, checkScope })
+    const { clockJumps } = rollback
 
-    // Records up to `reservations.lost` may be missing, after a reboot or a restore. Raise each key's low watermark to
-    // that bound, so that nothing within it is signed again. Its slot is −1 if nothing was ever lost.
-    if (reservations.lost.slot >= 0) database.record(raiseWatermarks)
-
-    const clockJumps = watchClockJumps()
     const terms = createShareTerms({
       shares: shareStore,
       protection,
@@ -354,8 +350,6 @@ export async function openSigner(options: {
     })
     const shares = createShareSigner({ shares: shareStore, protection, terms, validatorKeys, clockJumps })
     const getDeployment = () => chainTracker.getState()?.deployment
-    // Without a chain the signer only serves a CLI command of its own user, whose slots need no check.
-    const checkScope = (scope: SigningScope): void => chain && assertNotInFuture(scope, chainTracker.getState())
     const consumeRecordBudget = createRecordRateLimit()
 
     const sign: typeof shares.sign = (duty) => {
@@ -406,41 +400,11 @@ export async function openSigner(options: {
       interchange: createInterchange(database, protection, validatorKeys),
       chainTracker,
       restoredIn: reservations.restored < 0 ? undefined : (reservations.restored as Slot),
-      restore(upTo) {
-        database.record(() => {
-          reservations.restore(upTo)
-          raiseWatermarks()
-        })
-      },
-      hasClockJumped: () => clockJumps.hasJumped(),
-      getAssumedSignedEpoch: () => reservations.lost.targetEpoch,
-      recordHeartbeat(slot) {
-        checkScope({ slot })
-        reservations.recordHeartbeat(slot)
-      },
-      resume(current, expected) {
-        checkScope(current)
-
-        // The records are trusted only if they were in use until just now, and if peers remember no later heartbeat
-        // than the records do. Otherwise they may be an old copy, and everything up to `current` is assumed to be
-        // signed.
-        const isRecent =
-          !clockJumps.hasJumped() &&
-          reservations.last >= expected.reserved &&
-          reservations.heartbeat >= expected.heartbeat
-        // A newly created database also fails that test, but the caller should not report it as a possible rollback.
-        const isFirstStart = reservations.isUnused() && expected.heartbeat < 0
-
-        if (!isRecent) {
-          database.record(() => {
-            reservations.markLost(current)
-            raiseWatermarks()
-          })
-        }
-
-        clockJumps.accept()
-        return !isRecent && !isFirstStart
-      },
+      restore: rollback.restore,
+      hasClockJumped: rollback.hasClockJumped,
+      getAssumedSignedEpoch: rollback.getAssumedSignedEpoch,
+      recordHeartbeat: rollback.recordHeartbeat,
+      resume: rollback.resume,
       close: () => database.close(),
     }
   } catch (error) {
