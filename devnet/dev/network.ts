@@ -68,6 +68,12 @@ export async function startDevNetwork(port: number): Promise<DevNetwork> {
       },
     }),
   )
+  hardhat.hooks.registerHandlers('network', {
+    onRequest: (context, connection, request, next) => {
+      if (!Array.isArray(request.params)) return next(context, connection, request)
+      return next(context, connection, { ...request, params: request.params.map(dropDuplicateInput) })
+    },
+  })
   const server = await hardhat.network.createServer('default', LOCALHOST, port)
   await server.listen()
 
@@ -87,6 +93,16 @@ export async function startDevNetwork(port: number): Promise<DevNetwork> {
     await server.close()
     throw error
   }
+}
+
+/**
+ * Foundry's cast sends a transaction's calldata as both `data` and `input`, which Hardhat refuses as a duplicate field.
+ * Returns a JSON-RPC parameter without `input` if the two are equal. If they differ, Hardhat still refuses them.
+ */
+function dropDuplicateInput(param: unknown): unknown {
+  const { input, ...rest } = (param ?? {}) as { readonly input?: unknown; readonly data?: unknown }
+  if (typeof input !== 'string' || typeof rest.data !== 'string') return param
+  return input.toLowerCase() === rest.data.toLowerCase() ? rest : param
 }
 
 /** Passes the first term in one step, because only the recent days need a balance proof each. */

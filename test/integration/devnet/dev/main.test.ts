@@ -83,6 +83,32 @@ describe('npm run dev', () => {
     return { network, view, overview: await getOverview(network, view) }
   }
 
+  describe('a transaction with both `data` and `input`, as Foundry’s cast sends it', () => {
+    const TOTAL_SUPPLY = '0x18160ddd'
+    const DECIMALS = '0x313ce567'
+
+    async function request(method: string, calldata: { readonly data?: string; readonly input?: string }) {
+      const rpc = new JsonRpc(variables.OPENPOOLS_RPC_URL ?? '')
+      const { network } = await readChain()
+      const [from] = (await rpc.request('eth_accounts', [])) as readonly string[]
+      return rpc.request(method, [{ from, to: network.addresses.cdt, ...calldata }])
+    }
+
+    for (const method of ['eth_call', 'eth_estimateGas', 'eth_sendTransaction', 'debug_traceCall']) {
+      it(`is accepted by ${method} if they are equal`, async () => {
+        await assert.doesNotReject(request(method, { data: DECIMALS, input: DECIMALS }))
+      })
+
+      it(`is refused by ${method} if they differ`, async () => {
+        await assert.rejects(request(method, { data: DECIMALS, input: TOTAL_SUPPLY }), /duplicate field/)
+      })
+    }
+
+    it('is run with its calldata if they differ only in case', async () => {
+      assert.equal(Number(await request('eth_call', { data: '0x313CE567', input: DECIMALS })), 18)
+    })
+  })
+
   it('starts with a paid term of each pool, and with CDT in the test account', async () => {
     const { network, view, overview } = await readChain()
 

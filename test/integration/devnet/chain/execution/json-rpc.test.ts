@@ -207,6 +207,18 @@ describe('JSON-RPC of the local execution client', () => {
     }
   })
 
+  for (const method of ['eth_call', 'eth_estimateGas']) {
+    it(`${method} accepts equal \`data\` and \`input\`, as Foundry’s cast sends them`, async () => {
+      const call = { to: addresses.reverter, data: '0xABCDEF12', input: '0xabcdef12' }
+      await assert.rejects(rpc(method, call), { code: 3, message: /execution reverted \("0xabcdef12"/ })
+    })
+
+    it(`${method} refuses different \`data\` and \`input\`, unlike geth`, async () => {
+      const call = { to: addresses.store, data: `0x${word(1)}`, input: `0x${word(2)}` }
+      await assert.rejects(rpc(method, call), { code: -32_602, message: /differ/ })
+    })
+  }
+
   it('reads state at any block id, and supports a contract as sender and balance overrides', async () => {
     const { hash, number } = await rpc<Json>('eth_getBlockByNumber', 'latest', false)
 
