@@ -10,6 +10,12 @@ import { isOutbid } from './fees.ts'
 const ATTEMPTS = 3
 const RETRY_DELAY_MS = 1_000
 
+/** Each client words its refusals differently, and ethers converts some, so only their origin identifies them. */
+const refusals = new WeakSet<object>()
+
+/** Returns whether an error is a client's refusal of a signed transaction, as `broadcast` has thrown it. */
+export const isBroadcastRefusal = (thrown: unknown): boolean => refusals.has(Object(thrown))
+
 /** Fills in the missing fields of a request, and signs it. */
 export async function sign(wallet: BaseWallet, request: TransactionRequest): Promise<string> {
   return wallet.signTransaction(await wallet.populateTransaction(request))
@@ -51,7 +57,10 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
         }
       } else if (++failures === ATTEMPTS) {
         if (!isRefused) return hash
-        throw isKnown === false ? error : createUncertainError(hash, error)
+        if (isKnown === undefined) throw createUncertainError(hash, error)
+
+        refusals.add(Object(error))
+        throw error
       }
     }
 

@@ -5,7 +5,7 @@ import type { NetworkConnection } from 'hardhat/types/network'
 
 type RpcRequest = { readonly id: number; readonly method: string; readonly params?: unknown[] }
 
-/** A refusal with the code "limit exceeded" (EIP-1474). Any other error of the provider is sent as a revert. */
+/** A refusal with the code "limit exceeded" (EIP-1474). Most other errors of the provider are sent as reverts. */
 export class LimitError extends Error {
   readonly code = -32_005
 }
@@ -24,6 +24,9 @@ export async function serveRpc({
         return { jsonrpc: '2.0', id, error: { code: error.code, message: error.message } }
 
       const { message, data } = error as { readonly message: string; readonly data?: unknown }
+      if (method === 'eth_sendRawTransaction' && /enough funds/.test(message))
+        return { jsonrpc: '2.0', id, error: { code: -32_000, message } }
+
       // As execution clients tell a revert: code 3, and its data as they are.
       const revert = typeof data === 'object' && data !== null && 'data' in data ? data.data : data
       return { jsonrpc: '2.0', id, error: { code: 3, message, data: revert } }
