@@ -4,6 +4,7 @@ import { explainRedemption } from '#client/notices.ts'
 import {
   computeLossCover,
   convertToAssets,
+  estimateRedemption,
   getOverview,
   getPosition,
   getReturnedFraction,
@@ -29,7 +30,7 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
   const network = await connect(flags)
   const view = await getLatestView(network)
   const overview = await getOverview(network, view)
-  const [position, requests, history, redeemable, returned] = await Promise.all([
+  const [position, requests, history, redeemableBeth, returned] = await Promise.all([
     getPosition(network, view, address),
     getWithdrawalRequests(view, overview, address),
     getPriceHistory(view),
@@ -38,6 +39,8 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
   ])
   const balance = convertToAssets(overview, position.shares)
   const wrapped = convertToAssets(overview, position.wrapped)
+  const holdings = { redeemable: redeemableBeth, wrapped: position.wrapped, requests }
+  const redeemable = overview.isWoundDown ? estimateRedemption(network, overview, holdings, returned) : 0n
   const rates = RATE_PERIOD_DAYS.flatMap((days) => computeNetRate(history, days) ?? [])
   const warnings = listWarnings({ network, overview, history })
   // Past rewards predict nothing in a network that has a warning.
@@ -50,7 +53,7 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
     ...(growth > 0n ? [`at this rate it grows by ${formatEth(growth)} a day`] : []),
     `the reserve and the producers’ bonds absorb the first ${formatEth(computeLossCover(overview))} of any loss before stakers do`,
   ]
-  const redemption = [`it can redeem ${formatEth(redeemable)} now`, explainRedemption(returned)]
+  const redemption = [`it can redeem about ${formatEth(redeemable)} now`, explainRedemption(returned)]
   const sentences = [
     `${address} holds ${formatEth(balance)} as bETH${formatWrapped(position, wrapped)}`,
     ...warnings.map(formatWarning),

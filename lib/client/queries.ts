@@ -289,6 +289,37 @@ export function dropDust(
   return larger.length > 0 ? larger : requests
 }
 
+/**
+ * Returns the wei that stake worth `value` (wei) can be redeemed for so far, if it was never redeemed.
+ * @param returned The result of `getReturnedFraction`.
+ */
+export const computeReturnedPart = (value: bigint, returned: number): bigint =>
+  BigInt(Math.floor(Number(value) * returned))
+
+/** What an account can redeem after a wind-down. `redeemable` is the result of `WindDown.redeemable`, in wei. */
+type Redeemables = Pick<Position, 'wrapped'> & {
+  readonly redeemable: bigint
+  readonly requests: readonly WithdrawalRequest[]
+}
+
+/**
+ * Estimates the wei that an account gets now for its bETH, its wBondETH and its requests other than dust. It errs low:
+ * for wBondETH and requests, it leaves out unproven rewards and the refund of the exit fee.
+ * @param returned The result of `getReturnedFraction`.
+ */
+export function estimateRedemption(
+  network: Pick<Network, 'minDeposit'>,
+  overview: Overview,
+  { redeemable, wrapped, requests }: Redeemables,
+  returned: number,
+): bigint {
+  const settled = requests.filter((request) => !isDust(network, request))
+  const claimable = settled.reduce((sum, request) => sum + request.claimable, 0n)
+  // The contract counts wBondETH and unpaid requests only once they are bETH again.
+  const unpaid = settled.filter(({ stage }) => stage !== 'ready').reduce((sum, { amount }) => sum + amount, 0n)
+  return redeemable + claimable + computeReturnedPart(unpaid + convertToAssets(overview, wrapped), returned)
+}
+
 /** A position of locked CDT. Times are in seconds since 1970. */
 export type CdtPosition = {
   readonly id: bigint

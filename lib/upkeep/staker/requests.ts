@@ -67,7 +67,8 @@ export function buildRequestCalls(
   const { overview } = holdings
   const stake = computeStakeValue(overview, holdings)
 
-  if (stake < network.minRequest) {
+  // After a wind-down no one can stake, and the refusal below says how to redeem.
+  if (stake < network.minRequest && !overview.isWoundDown) {
     throw new StakerError('INSUFFICIENT_BALANCE', `${address} holds no bETH: stake first, or use the key that holds it`)
   }
 
