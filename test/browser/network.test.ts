@@ -388,15 +388,18 @@ describe('the page of a network with pools', {
     const before = await chain.provider.getBalance(user.address)
     await visit.button('Redeem my ETH').waitFor()
 
-    // The part that is shown has that of wBondETH in it.
-    const parts = await Promise.all([user.address, wrapper].map((owner) => chain.windDown.redeemable(owner)))
-    await visit.waitForText(`${formatAmount(parts.reduce((sum, part) => sum + part))} ETH`)
+    const shown = await visit.page.locator('dt:has-text("has arrived") + dd').textContent()
     await visit.tabTo('Redeem my ETH')
     await visit.page.keyboard.press('Enter')
     await visit.waitForText('Done. The ETH is in your account.')
     assert.equal(await chain.stakingPool.sharesOf(user.address), 0n)
     assert.ok((await chain.provider.getBalance(user.address)) > before + ETH)
     assert.equal(await chain.withdrawalQueue.balanceOf(user.address), 2n, 'a stranger’s dust costs no transaction')
+
+    // The share that was shown covers the wBondETH and the request too, except for the refund of its exit fee.
+    const [redeemed] = await chain.windDown.queryFilter(chain.windDown.filters.Redeemed(user.address))
+    const paid = Number(redeemed?.args.amount) / Number(ETH)
+    assert.ok(Math.abs(Number.parseFloat(shown ?? '') - paid) < 0.001, `shows ${shown}, and pays ${paid} ETH`)
 
     await visit.assertReadable(['stake'])
     await visit.assertKeyboard(['stake'])

@@ -221,7 +221,7 @@ function AccountRewards({ address, hasAgreed, onAgree }: Props) {
       ) : (
         <section class="card empty">
           <p>{hasLogs ? 'Rewards appear here once you have staked.' : NO_LOGS_MESSAGE}</p>
-          {hasLogs && <a href="#stake">Stake ETH</a>}
+          {hasLogs && store.overview.value?.isWoundDown !== true && <a href="#stake">Stake ETH</a>}
         </section>
       )}
     </>
