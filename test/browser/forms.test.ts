@@ -4,6 +4,7 @@ import { type BaseWallet, parseEther, toQuantity } from 'ethers'
 import type { Locator, Page } from 'playwright-core'
 import { computeNetRate, getPriceHistory } from '#client/history.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
+import { END_DATE_NOTICE } from '#client/notices.ts'
 import { formatAmount, formatPercent } from '#dapp/src/format.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { assertPageReadable } from '#test/support/browser/checks.ts'
@@ -143,6 +144,14 @@ describe('the page', {
     await check()
     await tab.page.getByRole('link', { name: 'Run validators' }).click()
     await tab.waitForText('Your whole bond')
+  })
+
+  it('names the end date among a producer’s risks', async () => {
+    const tab = await createTab()
+    await tab.to('producer')
+    await tab.waitForText('You risk')
+
+    assert.ok(await tab.page.locator('.card', { hasText: 'You risk' }).getByText(END_DATE_NOTICE[1]).isVisible())
   })
 
   const openOnPhone = async (screen: string) => {

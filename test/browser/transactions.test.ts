@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
 import { keccak256, Transaction, toQuantity } from 'ethers'
-import { END_DATE_NOTICE } from '#client/notices.ts'
 import { ACTION_NAMES, type ActionName } from '#dapp/src/actions.ts'
 import { TestServer } from '#test/support/adapters/http.ts'
-import { ACTION_CASES, type Scene } from '#test/support/browser/action-cases.ts'
-import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/support/browser/active-network.ts'
+import { ACTION_CASES, NEW_PRODUCER, type Scene } from '#test/support/browser/action-cases.ts'
+import {
+  type ActiveNetwork,
+  buildRegistration,
+  ETH,
+  printCall,
+  startActiveNetwork,
+} from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
-import { assertPageReadable, fastForwardUntil } from '#test/support/browser/checks.ts'
+import { assertEndDateAbove, assertPageReadable, fastForwardUntil } from '#test/support/browser/checks.ts'
 import { REFRESH, ROUTES } from '#test/support/browser/screens.ts'
 import { assertTranslated, translate } from '#test/support/browser/translation.ts'
 import { openVisit, type Tab, type Visit } from '#test/support/browser/visit.ts'
@@ -70,6 +75,8 @@ describe('a transaction on the page', {
       return answer()
     }
 
+    // The click changes the button's name.
+    const button = (await tab.button(ACTION_CASES[name].button).elementHandle()) ?? assert.fail('no button')
     await tab.button(ACTION_CASES[name].button).dblclick()
     await fastForwardUntil(tab.page, 'the wallet is asked', () => held !== undefined).catch(async () =>
       assert.fail(`the page says "${await tab.page.locator('main').textContent()}"`),
@@ -78,8 +85,7 @@ describe('a transaction on the page', {
     const signed = held ?? assert.fail()
     const { value, data } = Transaction.from(signed[0])
     // Every action passes through here, so a new way to pay ETH into the contracts cannot forget the notice.
-    if (value > 0n && data !== '0x')
-      await tab.page.getByText(END_DATE_NOTICE[1]).locator('visible=true').first().waitFor()
+    if (value > 0n && data !== '0x') await assertEndDateAbove(tab.page, button)
 
     return { hash: keccak256(signed[0]), include: () => broadcast(...signed) }
   }
@@ -116,6 +122,43 @@ describe('a transaction on the page', {
       await tab.page.locator('.transaction').waitFor({ state: 'detached' })
     })
   }
+
+  // `sendAndHold` checks the usual form of each action. These are the variants.
+  describe('shows the end date above the button', () => {
+    async function assertAboveEach({ page, button }: Tab, name: string | RegExp, count = 1): Promise<void> {
+      await until(`${count} buttons are shown`, async () => (await button(name).count()) === count)
+      for (const each of await button(name).all())
+        await assertEndDateAbove(page, (await each.elementHandle()) ?? assert.fail('no button'))
+    }
+
+    it('of a deposit for wBondETH', async (t) => {
+      const { tab } = await prepare(t, 'stake')
+
+      await tab.page.getByRole('radio', { name: 'wBondETH' }).check()
+
+      await assertAboveEach(tab, 'Stake 1.5 ETH')
+    })
+
+    it('of a pasted top-up', async (t) => {
+      const { tab } = await prepare(t, 'addBond')
+      const call = await chain.producers.addBond.populateTransaction(NEW_PRODUCER, { value: ETH })
+
+      await tab.page.getByText('Change the address, or register').click()
+      await tab.page.getByLabel('Paste its output').fill(printCall(chain, call))
+
+      await assertAboveEach(tab, 'Top up the bond')
+    })
+
+    it('of each top-up, if an owner has two producers', async (t) => {
+      const { tab, user } = await prepare(t, 'addBond')
+      await user.sendTransaction(await buildRegistration(chain, user.address))
+      await chain.producers.connect(await chain.as(chain.addresses.payroll)).penalize([NEW_PRODUCER + 1], ETH, 4)
+
+      await tab.to('producer')
+
+      await assertAboveEach(tab, /^Top up with/, 2)
+    })
+  })
 
   // A plain transfer leaves no log, so only its nonce leads to it.
   for (const name of ['stake', 'sendPasted'] as const) {

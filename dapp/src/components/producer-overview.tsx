@@ -1,5 +1,5 @@
 import type { Network } from '#client/network.ts'
-import type { Notice } from '#client/notices.ts'
+import { END_DATE_NOTICE, type Notice } from '#client/notices.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { formatAmount } from '../format.ts'
 import { store } from '../state.ts'
@@ -42,6 +42,7 @@ function getSections(network: Network): Readonly<Record<string, readonly Notice[
         'Unbonding time',
         `Your bond unlocks ${formatRoughDuration(network.unbondingPeriod)} after you leave, or later during a slashing pause.`,
       ],
+      END_DATE_NOTICE,
     ],
   }
 }

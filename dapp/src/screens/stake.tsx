@@ -2,13 +2,14 @@ import { useSignal } from '@preact/signals'
 import { deposit, depositWrapped } from '#client/actions.ts'
 import { STAKER_GAS_RESERVE } from '#client/gas.ts'
 import type { Network } from '#client/network.ts'
-import { getDepositNotices, type Notice } from '#client/notices.ts'
+import { END_DATE_NOTICE, getDepositNotices, type Notice } from '#client/notices.ts'
 import type { Overview } from '#client/queries.ts'
 import { checkDeposit } from '#client/refusals.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
 import { Choice } from '../components/choice.tsx'
+import { EndDate } from '../components/end-date.tsx'
 import { Landing } from '../components/landing.tsx'
 import { Preview, TEXT_STYLE } from '../components/preview.tsx'
 import { formatAmount } from '../format.ts'
@@ -78,10 +79,11 @@ export function Stake() {
       {!!amount && network !== undefined && overview !== undefined && inputError === undefined && (
         <Preview
           rows={getPreviewRows(network, overview, amount, token.value)}
-          details={getDepositNotices(network, overview, TEXT_STYLE)}
+          details={getDepositNotices(network, overview, TEXT_STYLE).filter((notice) => notice !== END_DATE_NOTICE)}
           calls={account === undefined ? [] : buildCalls(account.address)}
         />
       )}
+      <EndDate />
       <Action
         name="stake"
         figure={formatAmount(amount ?? 0n)}

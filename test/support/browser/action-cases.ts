@@ -20,7 +20,7 @@ export type ActionCase = {
 }
 
 /** The id of the producer that `register` adds. */
-const NEW_PRODUCER = 10
+export const NEW_PRODUCER = 10
 
 const stake = ({ chain, user }: Scene) => chain.stakingPool.connect(user).deposit({ value: 3n * ETH })
 const register = async ({ chain, user }: Scene) => user.sendTransaction(await buildRegistration(chain, user.address))

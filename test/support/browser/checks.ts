@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import type { FrameLocator, Page, Request } from 'playwright-core'
+import type { ElementHandle, FrameLocator, Page, Request } from 'playwright-core'
+import { END_DATE_NOTICE } from '#client/notices.ts'
 import { until } from '../adapters/wait.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
@@ -142,6 +143,31 @@ export async function assertPageReadable(page: Page, name: string): Promise<void
     )
     assert.deepEqual(violations, [], variant)
   }
+}
+
+/** Checks that the card around a button has the end date once, unfolded and above the button, on a laptop and a phone. */
+export async function assertEndDateAbove(page: Page, button: ElementHandle): Promise<void> {
+  const viewport = page.viewportSize() ?? assert.fail('no viewport')
+
+  for (const width of [1_366, 360]) {
+    await page.setViewportSize({ width, height: 740 })
+
+    // Everything is measured at once, because other parts of the page may still be loading.
+    const copies = await button.evaluate(
+      (element, text) =>
+        [...(element.closest('.card')?.querySelectorAll('*') ?? [])]
+          .filter((part) => part.textContent.includes(text))
+          .filter((part) => ![...part.children].some((child) => child.textContent.includes(text)))
+          .map((copy) => ({
+            isVisible: copy.checkVisibility(),
+            isAbove: copy.getBoundingClientRect().bottom <= element.getBoundingClientRect().top,
+          })),
+      END_DATE_NOTICE[1],
+    )
+    assert.deepEqual(copies, [{ isVisible: true, isAbove: true }], `the end date, ${width} pixels wide`)
+  }
+
+  await page.setViewportSize(viewport)
 }
 
 /** Opens each screen, and checks it with `assertPageReadable`. */
