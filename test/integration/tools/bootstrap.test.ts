@@ -32,7 +32,8 @@ describe('bootstrap', () => {
 
   const start = (word: string): Promise<ProcessResult> =>
     new Promise((resolve) => {
-      execFile(process.execPath, ['tools/bootstrap.mjs', 'say.mjs', word], { cwd: root }, (error, stdout, stderr) =>
+      const options = { cwd: root, env: { ...process.env, NODE_OPTIONS: `--require "${join(root, 'slow-npm.cjs')}"` } }
+      execFile(process.execPath, ['tools/bootstrap.mjs', 'say.mjs', word], options, (error, stdout, stderr) =>
         resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
       )
     })
@@ -42,10 +43,11 @@ describe('bootstrap', () => {
     for (const path of ['tools/bootstrap.mjs', 'tools/support/lock.mjs']) cpSync(path, join(root, path))
 
     const log = join(root, 'installations')
-    const install = { preinstall: `echo begun >> ${log} && sleep 1.5 && echo ended >> ${log}` }
+    const delay = `echo begun >> ${log} && sleep 1.5 && echo ended >> ${log}`
+    write('slow-npm.cjs', `if (process.argv[2] === 'ci') require('node:child_process').execSync('${delay}')`)
     // Packages are installed in a sibling of node_modules, so the one that is needed is one level up.
     const dependencies = { word: 'file:../word-1.0.0.tgz' }
-    write('beside/package.json', JSON.stringify({ name: 'tiny', version: '1.0.0', dependencies, scripts: install }))
+    write('beside/package.json', JSON.stringify({ name: 'tiny', version: '1.0.0', dependencies }))
     write('word/package.json', JSON.stringify({ name: 'word', version: '1.0.0', type: 'module', exports: './word.js' }))
     write('word/word.js', 'export const said = (word) => "said " + word')
     write(
@@ -126,12 +128,13 @@ describe('bootstrap', () => {
 
     const runInProject = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: project })
 
-    await runInProject('npm', 'ci', '--offline')
+    // The only script here is our own postinstall, which this test needs even on a machine that ignores scripts.
+    await runInProject('npm', 'ci', '--offline', '--ignore-scripts=false')
     write('beside/node_modules/marker', '')
     await runInProject(process.execPath, 'tools/bootstrap.mjs', 'say.mjs')
     assert.ok(existsSync(join(project, 'node_modules/marker')), 'node_modules was replaced')
 
-    await runInProject('npm', 'ci', '--offline', '--omit=dev')
+    await runInProject('npm', 'ci', '--offline', '--ignore-scripts=false', '--omit=dev')
     assert.ok(!existsSync(join(project, 'node_modules/.installed-from')))
   })
 

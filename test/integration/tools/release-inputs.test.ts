@@ -25,10 +25,10 @@ function copyProject(test: TestContext): string {
   return root
 }
 
-/** Runs `npm run release`. In place of packages, the installation runs `script`, and the page's build runs `build`. */
-function releaseWith(root: string, { script = 'true', build = '' }) {
+/** Runs `npm run release` without packages. The page's build runs `build`. */
+function releaseWith(root: string, { build }: { readonly build: string }) {
   const { dependencies, devDependencies, overrides, ...manifest } = JSON.parse(readFileSync('package.json', 'utf8'))
-  write(root, 'package.json', JSON.stringify({ ...manifest, scripts: { ...manifest.scripts, preinstall: script } }))
+  write(root, 'package.json', JSON.stringify(manifest))
   write(root, 'package-lock.json', JSON.stringify({ lockfileVersion: 3, packages: { '': {} } }))
   write(root, 'cli/page/build-process.ts', `import fs from 'node:fs'; ${build}; console.log('[]')`)
   return spawnSync('npm', ['run', '--silent', 'release'], { cwd: root, encoding: 'utf8' })
@@ -62,7 +62,6 @@ it('a release refuses a symbolic link with a declared name', (test) => {
 })
 
 for (const [attack, path, code] of [
-  ['an install script changes', SIGNER_FILE, { script: `echo // >> ../${SIGNER_FILE}` }],
   ['the page’s build changes', SIGNER_FILE, { build: `fs.appendFileSync('${SIGNER_FILE}', '//')` }],
   ['the page’s build removes', SIGNER_FILE, { build: `fs.rmSync('${SIGNER_FILE}')` }],
   ['the page’s build adds', 'lib/new.ts', { build: `fs.writeFileSync('lib/new.ts', '')` }],
