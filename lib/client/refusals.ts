@@ -87,12 +87,14 @@ function explainRevertData(thrown: unknown): string | undefined {
   return error && describeRevert(error)
 }
 
+/** Returns whether a node says that the sender lacks ETH. ethers does not know Besu's words for that. */
+export const isInsufficientFunds = (thrown: unknown): boolean =>
+  isError(thrown, 'INSUFFICIENT_FUNDS') || /upfront cost/i.test(String(findRpcError(thrown)?.message))
+
 /** Returns a sentence if a wallet, a node or a contract has refused a transaction for a known reason. */
 export function explainRefusal(thrown: unknown): string | undefined {
   if (isError(thrown, 'ACTION_REJECTED')) return DECLINED_MESSAGE
-  // ethers does not know Besu's words for it.
-  if (isError(thrown, 'INSUFFICIENT_FUNDS') || /upfront cost/i.test(String(findRpcError(thrown)?.message)))
-    return 'Your account does not have enough ETH for the amount and the network fee.'
+  if (isInsufficientFunds(thrown)) return 'Your account does not have enough ETH for the amount and the network fee.'
   if (isDelegationLimit(thrown) || isDelegationLimit(findReason(thrown)))
     return 'Your account (EIP-7702) may have only one pending transaction. Wait until the last one is confirmed, then try again.'
   if (isError(thrown, 'NONCE_EXPIRED') || isError(thrown, 'REPLACEMENT_UNDERPRICED'))

@@ -3,6 +3,7 @@ import type { Call } from '#client/actions.ts'
 import type { Network } from '#client/network.ts'
 import { explainRevert } from '#client/reverts.ts'
 import { OpenPoolsError } from '#common/errors.ts'
+import { assertBalance } from '#ethereum/transactions/transact.ts'
 
 /**
  * Says why a staker’s command failed.
@@ -59,7 +60,13 @@ export async function dryRun(account: Account, run: (account: Account) => Promis
   let first: Call | undefined
 
   const send = async (call: Call): Promise<never> => {
-    if (first === undefined) await account.network.provider.call({ ...call, from: account.address })
+    if (first === undefined) {
+      const { provider } = account.network
+      // A client would refuse the simulation in its own words, which a rescue takes for a node's failure.
+      if (call.value > 0n) await assertBalance({ provider, address: account.address, value: call.value })
+      await provider.call({ ...call, from: account.address })
+    }
+
     first ??= call
     throw END_OF_DRY_RUN
   }
