@@ -84,6 +84,8 @@ export type RegistrationResult = {
   readonly fundingFailure: string | null
 }
 
+/** The ETH for the operator's gas. Its value may be 0. */
+type Transfer = Pick<UnsentTransaction, 'to' | 'value'>
 /** Transactions to print, and what to tell the user about them. */
 type PrintedPlan = { readonly summary: readonly string[]; readonly transactions: readonly UnsentTransaction[] }
 
@@ -185,7 +187,8 @@ export async function register(
  * - the registrations, which anyone can send;
  * - the funding of the operator's gas, if its balance is low.
  *
- * If the contracts refuse the registrations, the address changes are still returned, because they can be urgent.
+ * If the contracts refuse the registrations, an address change is still returned, with the funding: a registered
+ * producer may need both urgently.
  * @throws Like `register`.
  */
 export function buildRegistrationTransactions(
@@ -203,6 +206,8 @@ export function buildRegistrationTransactions(
     const registrations = (await context.getConsents(owner)).map((consent) =>
       buildRegisterCall(context, consent, owner),
     )
+    const transfer = { chainId: context.chainId, to: payer, data: '0x', value: funding } as const
+    const transfers = funding > 0n ? [transfer] : []
     let warning: readonly string[]
 
     try {
@@ -211,13 +216,12 @@ export function buildRegistrationTransactions(
       if (!hasChanges) rethrowAsRefused(error)
 
       const reason = `No registration is printed, because the contracts would refuse it: ${formatError(error)}`
-      show?.([...changes.summary, rewriteCommandName(reason)])
-      return changes.transactions
+      show?.([...changes.summary, ...describeFunding(transfer), rewriteCommandName(reason)])
+      return [...changes.transactions, ...transfers]
     }
 
-    const transfer = { chainId: context.chainId, to: payer, data: '0x', value: funding } as const
     show?.([...changes.summary, ...summarize(context, request, registrations, transfer), ...warning])
-    return [...changes.transactions, ...registrations, ...(funding > 0n ? [transfer] : [])]
+    return [...changes.transactions, ...registrations, ...transfers]
   })
 }
 
@@ -240,7 +244,7 @@ function summarize(
   { chainId, deployment: { chain, parameters }, operators }: RegistrationContext,
   { address, registry, owner }: RegistrationOptions & { readonly owner: Address },
   registrations: readonly UnsentTransaction[],
-  transfer: Pick<UnsentTransaction, 'to' | 'value'>,
+  transfer: Transfer,
 ): readonly string[] {
   const count = registrations.length
   const bonds = registrations.reduce((sum, { value }) => sum + value, 0n)
@@ -258,11 +262,11 @@ function summarize(
     `  end date ${END_DATE_NOTICE[1]}`,
     `  owner    ${owner}`,
   ]
-  return [
-    ...(count > 0 ? registration : ['All producers are registered.']),
-    ...(transfer.value > 0n ? [`  operator ${formatEth(transfer.value)} to ${transfer.to}, for its gas`] : []),
-  ]
+  return [...(count > 0 ? registration : ['All producers are registered.']), ...describeFunding(transfer)]
 }
+
+const describeFunding = ({ to, value }: Transfer): readonly string[] =>
+  value > 0n ? [`  operator ${formatEth(value)} to ${to}, for its gas`] : []
 
 /** Decides how much ETH to send to the account that pays the operator's gas. */
 async function planFunding(

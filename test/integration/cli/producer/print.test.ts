@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { after, beforeEach, describe, it, type TestContext } from 'node:test'
-import { Wallet } from 'ethers'
+import { getAddress, Wallet } from 'ethers'
 import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
 import { ETH } from '#test/support/browser/active-network.ts'
 import { serveNetwork } from '#test/support/browser/network.ts'
@@ -61,6 +61,7 @@ async function startClient(t: TestContext, ...rules: readonly Refuses[]): Promis
   return `--rpc-url ${client.url}`
 }
 
+const isFromOwner: Refuses = ({ from }) => from?.toLowerCase() === owner.address.toLowerCase()
 const hasStateOverride: Refuses = (_, stateOverride) => stateOverride !== undefined
 /** Real clients refuse a call whose sender lacks its ETH. Hardhat does not, so a test with an empty owner adds this. */
 const isUnfunded: Refuses = ({ from = '', value = '0' }, stateOverride) =>
@@ -99,7 +100,16 @@ for (const [name, line] of Object.entries(PAYMENTS)) {
       assert.match(stderr, /wound down/)
     })
 
-    it('does not warn if that check passes', async (t) => {
+    it('checks with a client that simulates no call from the owner, as some do for a Safe', async (t) => {
+      await windDown(chain)
+
+      const { stdout, stderr } = await owner.run(`${line} ${await startClient(t, isFromOwner)}`)
+
+      assert.equal(stdout, '')
+      assert.match(stderr, /wound down/)
+    })
+
+    it('does not warn if the check with the owner’s own ETH passes', async (t) => {
       const { stdout, stderr } = await owner.run(`${line} ${await startClient(t, hasStateOverride)}`)
 
       assert.equal(parseCalls(stdout).length, 1)
@@ -151,6 +161,20 @@ describe('register --print with a new address', () => {
     })
   }
 
+  it('still funds an empty operator if the registration is missing', async () => {
+    const { operator } = await chain.producers.producer(producerId)
+    await startPause(chain, 1)
+    await chain.networkHelpers.setBalance(operator, 0)
+
+    const { stdout, stderr } = await owner.run(line)
+
+    assert.deepEqual(
+      parseCalls(stdout).map(({ to }) => getAddress(to)),
+      [chain.addresses.producers, operator],
+    )
+    assert.match(stderr, /0\.1 ETH to .*, for its gas/)
+  })
+
   it('prints no change that has been sent', async () => {
     const [change] = parseCalls((await owner.run(line)).stdout)
     await (await chain.as(owner.address)).sendTransaction(change)
@@ -171,7 +195,7 @@ describe('leave --print', () => {
   })
 
   it('prints with a warning if the client simulates no call from the owner', async (t) => {
-    const client = await startClient(t, ({ from }) => from?.toLowerCase() === owner.address.toLowerCase())
+    const client = await startClient(t, isFromOwner)
 
     const { stdout, stderr } = await owner.run(`leave --print ${client}`)
 
