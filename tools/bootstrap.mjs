@@ -31,6 +31,7 @@ const STAMP = '.installed-from'
  */
 const NODE_LINK = join(MODULES, '.bin', 'node')
 const MIN_NODE = [22, 18]
+const INSTALL_ADVICE = `install Node ${MIN_NODE.join('.')} or newer`
 const DOWNLOADED_MAJOR = 24
 /**
  * The npm packages that contain Node's binary, as in tools/release/node.ts. The package "node" would choose one of them
@@ -153,10 +154,8 @@ function findNode() {
   return isUsableNode(path) ? path : undefined
 }
 
-function failWithoutNode(reason) {
-  console.error(
-    `setup: Node ${process.version} is too old, and ${reason}: install Node ${MIN_NODE.join('.')} or newer.`,
-  )
+function failWithoutNode(reason, advice = INSTALL_ADVICE) {
+  console.error(`setup: Node ${process.version} is too old, and ${reason}: ${advice}.`)
   process.exit(1)
 }
 
@@ -166,15 +165,24 @@ async function downloadNode() {
 
   const spec = `${NODE_PACKAGES[PLATFORM]}@${DOWNLOADED_MAJOR}`
   const what = `Node ${process.version} is older than ${MIN_NODE.join('.')}: getting ${spec} from the package registry`
-  const doesNotRun = `${spec} has no newer one that runs on this machine`
-  const args = ['--yes', '--loglevel=error', `--package=${spec}`, '--', 'node', '-p', 'process.execPath']
+  const args = [
+    '--yes',
+    '--loglevel=error',
+    '--color=false',
+    `--package=${spec}`,
+    '--',
+    'node',
+    '-p',
+    'process.execPath',
+  ]
 
   const path = await run(what, 'npx', args).catch((error) => {
     const npmCode = /^npm (?:error|ERR!) code (\S+)/m.exec(error.stderr ?? '')?.[1]
-    failWithoutNode(npmCode === undefined ? doesNotRun : `npm could not download ${spec} (${npmCode})`)
+    if (npmCode === undefined) failWithoutNode(`${spec} could not be started (${error.message})`)
+    failWithoutNode(`npm could not download ${spec} (${npmCode})`, `check the network, or ${INSTALL_ADVICE}`)
   })
   // If the package has no binary that starts, npx runs the next Node on the PATH, which is the old one.
-  if (!isUsableNode(path)) failWithoutNode(doesNotRun)
+  if (!isUsableNode(path)) failWithoutNode(`${spec} contains no newer Node that runs on this machine`)
   return path
 }
 
