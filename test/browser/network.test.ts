@@ -396,10 +396,11 @@ describe('the page of a network with pools', {
     assert.ok((await chain.provider.getBalance(user.address)) > before + ETH)
     assert.equal(await chain.withdrawalQueue.balanceOf(user.address), 2n, 'a stranger’s dust costs no transaction')
 
-    // The share that was shown covers the wBondETH and the request too, except for the refund of its exit fee.
+    // The share that was shown covers the wBondETH and the request too. It leaves out the exit fee's refund and
+    // their unproven rewards, which depend on the earlier tests.
     const [redeemed] = await chain.windDown.queryFilter(chain.windDown.filters.Redeemed(user.address))
     const paid = Number(redeemed?.args.amount) / Number(ETH)
-    assert.ok(Math.abs(Number.parseFloat(shown ?? '') - paid) < 0.001, `shows ${shown}, and pays ${paid} ETH`)
+    assert.ok(Math.abs(Number.parseFloat(shown ?? '') / paid - 1) < 0.01, `shows ${shown}, and pays ${paid} ETH`)
 
     await visit.assertReadable(['stake'])
     await visit.assertKeyboard(['stake'])
