@@ -5,16 +5,11 @@ import { ignoreIndexingError, ReceiptError, TIMEOUT_MS } from '#rpc/receipt.ts'
 import { ALREADY_KNOWN, findRpcError, isDelegationLimit } from '#rpc/revert.ts'
 import { createStuckError } from '../execution/provider.ts'
 import { keccak256 } from '../spec/keccak.ts'
+import { markBroadcastRefusal } from './broadcast-refusal.ts'
 import { isOutbid } from './fees.ts'
 
 const ATTEMPTS = 3
 const RETRY_DELAY_MS = 1_000
-
-/** Each client words its refusals differently, and ethers converts some, so only their origin identifies them. */
-const refusals = new WeakSet<object>()
-
-/** Returns whether an error is a client's refusal of a signed transaction, as `broadcast` has thrown it. */
-export const isBroadcastRefusal = (thrown: unknown): boolean => refusals.has(Object(thrown))
 
 /** Fills in the missing fields of a request, and signs it. */
 export async function sign(wallet: BaseWallet, request: TransactionRequest): Promise<string> {
@@ -59,7 +54,7 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
         if (!isRefused) return hash
         if (isKnown === undefined) throw createUncertainError(hash, error)
 
-        refusals.add(Object(error))
+        markBroadcastRefusal(error)
         throw error
       }
     }
