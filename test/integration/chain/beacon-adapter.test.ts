@@ -113,7 +113,7 @@ describe('beacon node adapter on a real chain', () => {
     /** A busy machine may take longer than a slot, or even longer than blocks take attestations. */
     const requestData = (slot: number): Promise<AttestationDataValue | undefined> =>
       buildLateAttestation(node, toSlot(slot)).catch(async (error: unknown) => {
-        if (/the head changed meanwhile/.test(String(error))) return requestData(slot)
+        if (/the head changed/.test(String(error))) return requestData(slot)
         if (((await node.getHeader('head'))?.slot ?? 0) < (Math.floor(slot / slotsPerEpoch) + 2) * slotsPerEpoch)
           throw error
         return undefined
