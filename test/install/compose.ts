@@ -122,6 +122,8 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
     writeEnv([guide.composeSetting, ...clients])
 
     const output = await type(commands.slice(init, up), createAnswers(network, network.owner.address))
+    assert.match(output, /locked until.*replaces BLS signatures.*^\{/ms, 'the summary comes before the transactions')
+
     const transactions = output.match(/^\{.*\}$/gm) ?? assert.fail(`register printed no transaction:\n${output}`)
     for (const transaction of transactions) await network.sendAsOwner(JSON.parse(transaction))
   })
