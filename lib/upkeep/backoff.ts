@@ -2,7 +2,7 @@ import { getNextBackoff } from '#common/backoff.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { Epoch } from '#common/ids.ts'
 
-const DELAY_EPOCHS = { first: 1, max: 64 }
+export const DELAY_EPOCHS = { first: 1, max: 64 }
 /** Bounds the memory. Beyond it, the oldest entries are dropped. */
 const MAX_ENTRIES = 10_000
 
