@@ -255,12 +255,15 @@ export const stripPeerId = (peerAddress: string): string => peerAddress.split('/
 /**
  * Drops the lines that a terminal shows before the first transaction. Later text stays, and fails to parse: it may
  * separate this run from an earlier one in the scrollback, such as an irreversible `leave`.
- * @throws TypeError if a dropped line is the end of a transaction, whose beginning the user did not copy.
+ * @throws TypeError if a dropped line has the beginning or the end of a transaction. A summary may quote a client's
+ *   JSON, but numbers are hexadecimal there.
  */
 function skipSummary(text: string): string {
   const lines = text.split('\n').map((line) => line.trim())
   const first = lines.findIndex((line) => line.startsWith('{'))
-  if (first === -1 || lines.slice(0, first).some((line) => line.endsWith('}')))
+  // Inside double quotes, a transaction's own quotes may be escaped.
+  const skipped = lines.slice(0, first).map((line) => line.replaceAll('\\', ''))
+  if (first === -1 || skipped.some((line) => /"(chainId|value)":"\d+"|}$/.test(line)))
     throw new TypeError('the first transaction is missing or incomplete')
   return lines.slice(first).join('\n')
 }

@@ -37,11 +37,23 @@ it('parsePrintedCalls skips what a terminal shows before the first transaction',
   )
 })
 
+it('parsePrintedCalls skips a warning that quotes a client’s JSON', () => {
+  const warning = `Warning: its simulation failed (cannot serve {"data":"${leaving}","value":"0x0"}).`
+
+  assert.equal(parsePrintedCalls(network, `${warning}\n${printed(leaving)}`)?.length, 1)
+})
+
+it('parsePrintedCalls parses indented lines', () => {
+  assert.equal(parsePrintedCalls(network, `  ${printed(moving)}\n  ${printed(leaving)}`)?.length, 2)
+})
+
 for (const [title, text] of [
   ['text between two runs', `${printed(leaving)}\n$ openpools register --print\n${printed(moving)}`],
   ['text after the last transaction', `${printed(moving)}\n$ `],
   ['a first transaction that lacks its beginning', `${printed(leaving).slice(1)}\n${printed(moving)}`],
   ['a first transaction that lacks its end', `${printed(leaving).slice(0, -1)}\n${printed(moving)}`],
+  ['a first transaction in quotes', `'${printed(leaving)}'\n${printed(moving)}`],
+  ['a first transaction in escaped quotes', `${JSON.stringify(printed(leaving))}\n${printed(moving)}`],
 ] as const) {
   it(`parsePrintedCalls refuses ${title}`, () => {
     assert.equal(parsePrintedCalls(network, text), undefined)
