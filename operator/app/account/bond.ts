@@ -1,3 +1,4 @@
+import { ROUNDING_TOLERANCE } from '#common/amounts.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { Contracts } from '#contracts/ports.ts'
 
@@ -20,14 +21,17 @@ type ProducerRecord = { readonly leftAt: bigint; readonly penalties: bigint }
 
 /**
  * Returns the wei that `Producers.addBond` accepts: the shortfall to a full bond, or the producer's own penalties if
- * they are higher. Rewards can fill up a bond, but they do not pay off penalties.
+ * they are higher. Rewards can fill up a bond, but they do not pay off penalties. A gap that rounding has left counts
+ * as none, because so few wei may buy no share.
  */
 export function computeBondShortfall(
   { leftAt, penalties }: ProducerRecord,
   { held, full }: { readonly held: bigint; readonly full: bigint },
 ): bigint {
   if (leftAt !== 0n) return 0n
-  return full - held > penalties ? full - held : penalties
+
+  const gap = full - held > ROUNDING_TOLERANCE ? full - held : 0n
+  return gap > penalties ? gap : penalties
 }
 
 /**

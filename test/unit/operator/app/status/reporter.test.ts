@@ -227,3 +227,11 @@ test('computeBondShortfall returns what losses have taken, or the penalties if r
   assert.equal(missing(45n, 4n), 4n)
   assert.equal(missing(45n, 0n), 0n)
 })
+
+test('computeBondShortfall ignores a gap that rounding has left, but no penalty', () => {
+  const missing = (held: bigint, penalties: bigint) =>
+    computeBondShortfall({ leftAt: 0n, penalties }, { held, full: 40n })
+  assert.equal(missing(36n, 0n), 0n)
+  assert.equal(missing(35n, 0n), 5n)
+  assert.equal(missing(36n, 1n), 1n)
+})
