@@ -175,6 +175,13 @@ describe('register --print with a new address', () => {
     assert.match(stderr, /0\.1 ETH to .*, for its gas/)
   })
 
+  it('warns if the client cannot simulate the change', async (t) => {
+    const { stdout, stderr } = await owner.run(`${line} ${await startClient(t, isFromOwner)}`)
+
+    assert.deepEqual(listMethods(stdout), ['setPeerAddress', 'register'])
+    assert.match(stderr, /has to send this change\nWarning: .* unchecked/)
+  })
+
   it('prints no change that has been sent', async () => {
     const [change] = parseCalls((await owner.run(line)).stdout)
     await (await chain.as(owner.address)).sendTransaction(change)
@@ -201,6 +208,24 @@ describe('leave --print', () => {
 
     assert.deepEqual(listMethods(stdout), ['leaveNetwork'])
     assert.match(stderr, /^Warning: .* unchecked/m)
+  })
+
+  it('shows the status instead of leaving a second time', async () => {
+    await owner.succeed('leave')
+
+    const { status, stdout, stderr } = await owner.run('leave --print')
+
+    assert.deepEqual({ status, stdout }, { status: 0, stdout: '' })
+    assert.match(stderr, /is leaving/)
+  })
+
+  it('checks the withdrawal of the bond with a client that simulates no call from the owner', async (t) => {
+    await windDown(chain)
+
+    const { stdout, stderr } = await owner.run(`leave --take-bond --print ${await startClient(t, isFromOwner)}`)
+
+    assert.deepEqual(listMethods(stdout), ['withdrawBond'])
+    assert.doesNotMatch(stderr, /unchecked/)
   })
 
   it('names the date instead of taking the bond too early', async () => {
