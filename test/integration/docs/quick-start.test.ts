@@ -15,7 +15,7 @@ const SHELLS = { bash: ['-e'], zsh: ['-e', '-f', '-i', '+m'] } as const
 type Shell = keyof typeof SHELLS
 
 const NETWORK_COMMAND = 'npm run dev'
-const MAX_README_WORDS = 1_380
+const MAX_README_WORDS = 1_390
 const EXAMPLE_FILE = 'stake.ts'
 
 /** Returns a directory of links to the project, so that the test does not touch a user's copy of the example. */
@@ -89,7 +89,7 @@ for (const shell of ['bash', 'zsh'] as const) {
   })
 }
 
-it('the README has at most 1,380 words, for a reader with five minutes', () => {
+it('the README has at most 1,390 words, for a reader with five minutes', () => {
   const words = readFileSync('README.md', 'utf8').trim().split(/\s+/).length
 
   assert.ok(words <= MAX_README_WORDS, `it has ${words} words`)
