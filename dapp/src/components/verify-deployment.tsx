@@ -32,7 +32,8 @@ export function VerifyDeployment() {
       <h2>Is this deployment genuine?</h2>
       <p class="note">
         Anyone can deploy contracts that look like these and send all ETH to themselves. This page can compare them with
-        the source that it was built from. Also compare the registry’s address with the published one:
+        the source that it was built from. The registry address below is the one that this page uses. Compare it with an
+        address from a source that you trust, not from this page.
       </p>
       <code class="address">{network.addresses.registry}</code>
       {readsPublicNode.value && (
