@@ -261,9 +261,9 @@ export const stripPeerId = (peerAddress: string): string => peerAddress.split('/
 function skipSummary(text: string): string {
   const lines = text.split('\n').map((line) => line.trim())
   const first = lines.findIndex((line) => line.startsWith('{'))
-  // Inside double quotes, a transaction's own quotes may be escaped.
+  // Inside double quotes, a transaction's own quotes may be escaped or doubled.
   const skipped = lines.slice(0, first).map((line) => line.replaceAll('\\', ''))
-  if (first === -1 || skipped.some((line) => /"(chainId|value)":"\d+"|}$/.test(line)))
+  if (first === -1 || skipped.some((line) => /"(chainId|value)"+:\s*"+\d+"|}$/.test(line)))
     throw new TypeError('the first transaction is missing or incomplete')
   return lines.slice(first).join('\n')
 }
