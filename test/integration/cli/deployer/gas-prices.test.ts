@@ -91,6 +91,23 @@ describe('openpools deploy', () => {
     assert.match((await ended).stdout, /^deployed with \d+ gas/)
   })
 
+  it('says what cancelling costs if a creation of its last run waits in the pool', async (test) => {
+    const { countCreations, mine, deploy } = await setUp(test)
+    const first = await deploy()
+    await mine('1')
+    await mine('20')
+    first.stop()
+    await first.ended
+
+    const { ended } = await deploy()
+    await until('the second run has ended', () => Promise.race([ended.then(() => true), mine('20').then(() => false)]))
+
+    const { status, stderr } = await ended
+    assert.equal(status, 1)
+    assert.match(stderr, new RegExp(`"openpools cancel --nonce ${await countCreations('latest')}"`))
+    assert.match(stderr, /ruins its deployment.*only to give up.*within 512 blocks/)
+  })
+
   describe('from an account that could pay today’s price, but not the approved one', () => {
     const POOR = { ether: '0.25' }
 
