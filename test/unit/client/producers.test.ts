@@ -53,6 +53,8 @@ for (const [title, text] of [
   ['a first transaction that lacks its beginning', `${printed(leaving).slice(1)}\n${printed(moving)}`],
   ['a first transaction that lacks its end', `${printed(leaving).slice(0, -1)}\n${printed(moving)}`],
   ['a first transaction in quotes', `'${printed(leaving)}'\n${printed(moving)}`],
+  ['a first transaction in quotes that lacks its beginning', `${printed(leaving).slice(20)}'\n${printed(moving)}`],
+  ['a first transaction in quotes that lacks its end', `'${printed(leaving).slice(0, -20)}\n${printed(moving)}`],
   ['a first transaction in escaped quotes', `${JSON.stringify(printed(leaving))}\n${printed(moving)}`],
   ['a first transaction in doubled quotes', `"${printed(leaving).replaceAll('"', '""')}"\n${printed(moving)}`],
   ['a first transaction in quotes, with spaces', `'${printed(leaving).replaceAll(':', ': ')}'\n${printed(moving)}`],
