@@ -8,7 +8,7 @@ import { RunningCluster } from '../support/processes/running-cluster.ts'
 
 const QEMU = '/usr/bin/qemu-aarch64'
 const ARM_LIBRARIES = '/usr/aarch64-linux-gnu'
-/** The processor is that of a Raspberry Pi 4. */
+/** Unlike the Cortex-A72 of a Raspberry Pi 4, qemu's has AES and SHA instructions. */
 const QEMU_ENV = { QEMU_LD_PREFIX: ARM_LIBRARIES, QEMU_CPU: 'cortex-a72' }
 const MAX_SLOTS = 1_000
 
