@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { Signature, TypedDataEncoder, toBeHex } from 'ethers'
 import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
@@ -8,6 +7,7 @@ import { signEcdsa, toCompactSignature } from '#operator/protocol/messages/ecdsa
 import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
 import { computeParticipationDigest } from '#operator/protocol/messages/participation.ts'
 import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/protocol/messages/pay.ts'
+import { Random } from '#test/support/simulation/random.ts'
 
 const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 const signature = `0x${'ab'.repeat(64)}1b` as EcdsaSignature
@@ -62,7 +62,13 @@ describe('decodePayMessage', () => {
   })
 
   it('rejects random bytes of any length below 500', () => {
-    for (let length = 0; length < 500; length++) assert.throws(() => decodePayMessage(randomBytes(length)), CodecError)
+    // The seed is fixed, because 9 or 74 random bytes are a valid request or vote once in 256 draws.
+    const random = new Random(1)
+
+    for (let length = 0; length < 500; length++) {
+      const bytes = Uint8Array.from({ length }, () => random.int(0, 255))
+      assert.throws(() => decodePayMessage(bytes), CodecError)
+    }
   })
 })
 
