@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import crypto from 'node:crypto'
+import { syncBuiltinESMExports } from 'node:module'
 import { createServer } from 'node:net'
 import { after, describe, it } from 'node:test'
 import { assertPortFree, reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
@@ -20,6 +22,16 @@ describe('ports of a local chain', () => {
     // By chance alone, 500 ports would all differ once in 100,000 times.
     const ports = await Promise.all(Array.from({ length: 10 }, () => reserveFreePorts({ host, count: 50 })))
     assert.equal(new Set(ports.flat()).size, 500)
+  })
+
+  it('reserveFreePorts stays above 10080, the highest port that fetch refuses, even with the lowest draw', async (t) => {
+    t.mock.method(crypto, 'randomInt', () => 0, { times: 1 })
+    syncBuiltinESMExports()
+    t.after(syncBuiltinESMExports)
+
+    const [port = 0] = await reserveFreePorts({ host, count: 1 })
+
+    assert.ok(port > 10_080, `got port ${port}`)
   })
 
   it('assertPortFree names a taken port with its option, before the chain starts', async () => {
