@@ -48,6 +48,8 @@ it('parsePath never echoes a secret that was typed instead of a path', () => {
   for (const secret of [
     `0x${'5c'.repeat(32)}`,
     '5C'.repeat(32),
+    '5c'.repeat(31),
+    `PRIVATE_KEY=0x${'5c'.repeat(32)}`,
     `${'test '.repeat(11)}junk`,
     `"0x${'5c'.repeat(32)}"\r`,
   ]) {
@@ -67,6 +69,11 @@ it('parseHost accepts an IP address or a name, and nothing that would bind all i
   for (const text of ['', ' ', '127.0.0', '127.0.0.1:8645', 'http://localhost', '*', '-a']) {
     assert.throws(() => parseHost(text), InvalidArgumentError, `took ${JSON.stringify(text)}`)
   }
+})
+
+it('parseHost accepts a label of 63 characters, but not a private key', () => {
+  assert.doesNotThrow(() => parseHost(`${'a'.repeat(63)}.example`))
+  assert.throws(() => parseHost('5c'.repeat(32)), InvalidArgumentError)
 })
 
 it('shellQuote quotes a word only if a shell needs it', () => {
