@@ -6,10 +6,11 @@ import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { getSchemaVersion, migrate } from '#operator/sqlite/migrate.ts'
 import { createTempDir } from '#test/support/operator/signer.ts'
-import { assertKnown, createDataDir } from './data-dir.ts'
+import { assertKnown, assertTombstoneKnown, createDataDir } from './data-dir.ts'
 
 /** Data directories, made by each release. `make.ts` adds the one of this release. */
 const RELEASES = fileURLToPath(new URL('../../../vectors/releases', import.meta.url))
+const hasTombstone = (release: string): boolean => release.localeCompare('0.7.7', 'en', { numeric: true }) >= 0
 
 describe('this release', () => {
   for (const release of readdirSync(RELEASES)) {
@@ -17,6 +18,17 @@ describe('this release', () => {
       const dataDir = createTempDir(test)
       cpSync(join(RELEASES, release), dataDir, { recursive: true })
       await assertKnown(dataDir)
+    })
+  }
+
+  for (const release of readdirSync(RELEASES).filter(hasTombstone)) {
+    it(`reads the tombstone of release ${release}`, async (test) => {
+      const dataDir = createTempDir(test)
+      cpSync(join(RELEASES, release), dataDir, { recursive: true })
+      // Opening the directory must not remove the tombstone.
+      await assertKnown(dataDir)
+
+      assertTombstoneKnown(dataDir)
     })
   }
 
