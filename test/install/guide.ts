@@ -53,6 +53,9 @@ export function readGuide() {
     doctor: readInlineCode(PRODUCERS, 'Install and update', 'sudo openpools doctor'),
     stop: readInlineCode(PRODUCERS, 'Leave', 'sudo systemctl'),
     composeStop: readInlineCode(PRODUCERS, 'With Docker', 'docker compose stop'),
+    pause: readInlineCode(PRODUCERS, 'Install and update', 'sudo systemctl stop'),
+    signerShell: readInlineCode(PRODUCERS, 'Other cases', 'sudo -u'),
+    composeSignerShell: readInlineCode(PRODUCERS, 'Other cases', 'docker compose run'),
     emptyKey: `${collect} ${ethFlag}`,
     composeEmptyKey: `${composeCollect} ${ethFlag}`,
   }
