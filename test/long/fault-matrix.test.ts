@@ -146,6 +146,8 @@ async function tryRow(lane: Lane, kind: string, slotsUntilHit = MAX_WAIT_SLOTS):
     }
   } finally {
     injector.repair(kind)
+    // The operator ends a moment after its signer. If it were still running now, it would stay down for the next row.
+    if (victim.readLastWords() !== undefined) await victim.stopOperator()
     victim.revive()
   }
 }
