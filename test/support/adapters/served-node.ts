@@ -39,6 +39,17 @@ export const SPEC = {
   SOME_CLIENTS_OWN_KEY: { nested: [true] },
 }
 
+/** The settings of a chain with mainnet's preset, as Hoodi has it, and with Heze at epoch 200. */
+export const HEZE_SPEC = {
+  ...SPEC,
+  PRESET_BASE: 'mainnet',
+  SLOTS_PER_EPOCH: '32',
+  EPOCHS_PER_SLASHINGS_VECTOR: '8192',
+  EPOCHS_PER_HISTORICAL_VECTOR: '65536',
+  HEZE_FORK_VERSION: '0x10000009',
+  HEZE_FORK_EPOCH: '200',
+}
+
 export const GENESIS = {
   genesis_time: '1700000000',
   genesis_validators_root: root('ab'),
@@ -65,8 +76,8 @@ export class ServedNode {
   }
 
   /** Starts the server, and connects to it as an operator does. */
-  async connect(): Promise<BeaconNodeClient> {
-    this.data('/eth/v1/config/spec', SPEC)
+  async connect(spec: object = SPEC): Promise<BeaconNodeClient> {
+    this.data('/eth/v1/config/spec', spec)
     this.data('/eth/v1/beacon/genesis', GENESIS)
     this.data('/eth/v1/beacon/states/head/finality_checkpoints', {
       previous_justified: { epoch: '1', root: root('01') },
