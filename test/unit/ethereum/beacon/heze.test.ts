@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import type { Type } from '@chainsafe/ssz'
-import { toBlsSignature, toEpoch, toSlot } from '#common/parse.ts'
+import { toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { sendJson } from '#test/support/adapters/http.ts'
 import { GENESIS, HEZE_SPEC, type Route, root, ServedNode } from '#test/support/adapters/served-node.ts'
@@ -176,3 +176,33 @@ it('BeaconNode finds the last payload of Gloas from the first block of Heze', as
     timestamp: Number(GENESIS.genesis_time) + SLOT - 1,
   })
 })
+
+for (const [fork, slot] of [
+  ['gloas', toSlot(SLOT - 1)],
+  ['heze', SLOT],
+] as const) {
+  describe(`BeaconNode, in the ${fork} slot next to the fork`, () => {
+    const path = '/eth/v1/beacon/pool/payload_attestations'
+    const status = { beaconBlockRoot: toRoot(root('01')), slot, payloadPresent: true, blobDataAvailable: true }
+    const validatorIndex = toValidatorIndex(5)
+    const vote = () => node.publishPayloadAttestation({ status, validatorIndex, signature: SIGNATURE })
+
+    it('labels a payload attestation with that fork', async () => {
+      const { version } = await receive(path, vote)
+
+      assert.equal(version, fork)
+    })
+
+    it('keeps that label if it has to repeat the request', async () => {
+      const versions: unknown[] = []
+      served.routes.set(`POST ${path}`, (response) => {
+        versions.push(response.req.headers['eth-consensus-version'])
+        response.writeHead(versions.length === 1 ? 406 : 200).end()
+      })
+
+      await vote()
+
+      assert.deepEqual(versions, [fork, fork])
+    })
+  })
+}
