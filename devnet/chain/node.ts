@@ -25,7 +25,7 @@ import { ACCOUNTS, CHAIN_ID, MNEMONIC, SLOTNUM_FILE } from './execution/constant
 import { Engine } from './execution/engine.ts'
 import { DEPOSIT_CONTRACT } from './execution/genesis.ts'
 import { createLog } from './log.ts'
-import { type ChainCommand, type ChainOptions, type ChainReady, parseSlotSchedule } from './options.ts'
+import { assertForkOrder, type ChainCommand, type ChainOptions, type ChainReady, parseSlotSchedule } from './options.ts'
 
 export type Node = {
   readonly ready: ChainReady
@@ -42,6 +42,7 @@ export async function startNode(options: ChainOptions): Promise<Node> {
   const log = createLog(options)
   const { host, slotSeconds, slotnumEpoch } = options
   const slotChanges = parseSlotSchedule(options.slotSchedule)
+  assertForkOrder(options)
 
   for (const listener of [
     { name: '--beacon-port', host, port: options.beaconPort },
