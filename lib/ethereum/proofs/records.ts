@@ -32,11 +32,15 @@ function copy(source: Uint8Array, from: number, target: Uint8Array, to: number, 
 /**
  * Returns the hash tree roots of a list's records, one after the other.
  * @param fields The size of each field of a record, in bytes.
+ * @throws RangeError if the last record is incomplete.
  */
 export function computeRecordRoots(records: Uint8Array, fields: readonly number[]): Uint8Array {
   const recordBytes = fields.reduce((sum, bytes) => sum + bytes, 0)
   const width = getTreeBytes(fields.length * BYTES_PER_CHUNK)
   const count = records.length / recordBytes
+  if (!Number.isInteger(count))
+    throw new RangeError(`expected records of ${recordBytes} bytes each, got ${records.length} bytes`)
+
   const roots = new Uint8Array(count * BYTES_PER_CHUNK)
 
   for (let first = 0; first < count; first += BATCH) {

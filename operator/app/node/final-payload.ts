@@ -1,13 +1,15 @@
+import { getErrorMessage } from '#common/errors.ts'
 import type { Root } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'
 import { trackTask } from '#ethereum/background.ts'
+import { isUnreadable } from '#ethereum/beacon/unreadable.ts'
 import type { GetFinalizedPayload } from '#ethereum/execution/finality.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import type { BeaconHub } from './beacon-hub.ts'
 
 /**
  * Returns a function that reads the payload hash of the last finalized beacon block. While the beacon node is
- * down, it returns the last known one.
+ * down, or its blocks cannot be decoded, it returns the last known one.
  */
 export function createFinalPayload(
   beacon: Pick<BeaconHub, 'latest' | 'getFinality' | 'getPayloadHash'>,
@@ -32,7 +34,9 @@ export function createFinalPayload(
   return async (signal) => {
     const task = { log, name: 'reading the finalized beacon block', signal }
     await trackTask(task, () => refresh(signal)).catch((error: unknown) => {
-      if (known === undefined) throw error
+      // If only a newer release can read the chain's blocks, waiting for one would keep a restarted operator from following
+      // the head for good. It stays with the finalized state that it has stored.
+      if (known === undefined && !isUnreadable(getErrorMessage(error))) throw error
     })
     return known?.payload
   }

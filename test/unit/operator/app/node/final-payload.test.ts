@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Epoch, Root } from '#common/ids.ts'
 import { toRoot } from '#common/parse.ts'
+import { describeUndecodable } from '#ethereum/beacon/unreadable.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { createFinalPayload } from '#operator/app/node/final-payload.ts'
 
 const root = (byte: string): Root => toRoot(`0x${byte.repeat(32)}`)
@@ -42,4 +44,14 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
   isAway = false
   assert.equal(await finalPayload(), root('bb'))
   assert.deepEqual(requests, [root('aa'), root('bb')])
+})
+
+it('createFinalPayload returns no payload after a restart if the finalized block cannot be decoded', async () => {
+  const finalPayload = createFinalPayload({
+    latest: () => ({ head: undefined, finalized: { epoch: 3 as Epoch, block: root('aa') } }),
+    getFinality: () => assert.fail('the event has the checkpoint'),
+    getPayloadHash: () => Promise.reject(new BeaconError('MALFORMED', describeUndecodable('block', 'heze'))),
+  })
+
+  assert.equal(await finalPayload(), undefined)
 })

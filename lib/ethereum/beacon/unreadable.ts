@@ -1,0 +1,31 @@
+// This release knows only a draft of Heze. If the final fork differs, its blocks and states look like those of a faulty
+// node, so every error about them names both causes (docs/decisions/0106-the-draft-of-heze.md).
+import { BeaconError } from '../ports/beacon.ts'
+
+const CAUSES = 'either the beacon node is faulty, or the fork needs a newer release of Open Pools'
+
+/** Returns whether this release supports only a draft of a fork. The name is in lower case. */
+export const isDraftFork = (fork: string): boolean => fork === 'heze'
+
+/** Returns the message for a block or state that does not match our types of its fork. */
+export const describeUndecodable = (kind: 'block' | 'state', fork: string): string =>
+  `cannot decode a ${kind} of the fork ${fork}: ${CAUSES}`
+
+/** Returns the message for a state that has another root than the one by which it was requested. */
+export const describeWrongRoot = (fork: string): string => `a state of the fork ${fork} has the wrong root: ${CAUSES}`
+
+/** Returns whether a text contains one of these messages. Threads and tasks pass on only the text of an error. */
+export const isUnreadable = (text: string): boolean => text.includes(CAUSES)
+
+/**
+ * Runs `decode` on a block or state that a beacon node has sent.
+ * @throws BeaconError MALFORMED if the fork is a draft, and otherwise the error of `decode`.
+ */
+export function decodeServed<T>(kind: 'block' | 'state', fork: string, decode: () => T): T {
+  try {
+    return decode()
+  } catch (cause) {
+    if (!isDraftFork(fork)) throw cause
+    throw new BeaconError('MALFORMED', describeUndecodable(kind, fork), { fork }, { cause })
+  }
+}
