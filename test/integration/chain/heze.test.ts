@@ -2,7 +2,7 @@ import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { getClient, WireFormat } from '@lodestar/api'
+import { type ApiClient, getClient, WireFormat } from '@lodestar/api'
 import { chainConfigFromJson, createChainForkConfig } from '@lodestar/config'
 import { SLOTS_PER_EPOCH } from '@lodestar/params'
 import { type heze, ssz } from '@lodestar/types'
@@ -13,6 +13,47 @@ import { until } from '#test/support/adapters/wait.ts'
 const GLOAS_EPOCH = 2
 const HEZE_EPOCH = 3
 const HEZE_SLOT = HEZE_EPOCH * SLOTS_PER_EPOCH
+
+/** Requests with the types of Gloas, for the first slot of Heze. The chain checks their version before their signatures. */
+const REQUESTS = {
+  'a request for a block': ({ validator }: ApiClient) =>
+    validator.produceBlockV4({
+      slot: HEZE_SLOT,
+      randaoReveal: new Uint8Array(96),
+      includePayload: true,
+      builderConfig: { minBid: 0n, builderBoostFactor: 100n, builders: [] },
+    }),
+  'a block': ({ beacon }: ApiClient) => {
+    const signedBlock = ssz.gloas.SignedBeaconBlock.defaultValue()
+    signedBlock.message.slot = HEZE_SLOT
+    return beacon.publishBlockV2({ signedBlockContents: { signedBlock } })
+  },
+  'an envelope': ({ beacon }: ApiClient) => {
+    const envelope = ssz.gloas.SignedExecutionPayloadEnvelope.defaultValue()
+    envelope.message.payload.slotNumber = HEZE_SLOT
+    return beacon.publishExecutionPayloadEnvelope({ signedEnvelopeOrContents: envelope })
+  },
+  'an attestation': ({ beacon }: ApiClient) => {
+    const attestation = ssz.electra.SingleAttestation.defaultValue()
+    attestation.data.slot = HEZE_SLOT
+    return beacon.submitPoolAttestationsV2({ signedAttestations: [attestation] })
+  },
+  'an aggregate': ({ validator }: ApiClient) => {
+    const aggregate = ssz.gloas.SignedAggregateAndProof.defaultValue()
+    aggregate.message.aggregate.data.slot = HEZE_SLOT
+    return validator.publishAggregateAndProofsV2({ signedAggregateAndProofs: [aggregate] })
+  },
+  'a payload attestation': ({ beacon }: ApiClient) => {
+    const message = ssz.gloas.PayloadAttestationMessage.defaultValue()
+    message.data.slot = HEZE_SLOT
+    return beacon.submitPayloadAttestationMessages({ payloadAttestationMessages: [message] })
+  },
+  preferences: ({ validator }: ApiClient) => {
+    const preferences = ssz.gloas.SignedProposerPreferences.defaultValue()
+    preferences.message.proposalSlot = HEZE_SLOT
+    return validator.submitProposerPreferences({ signedProposerPreferences: [preferences] })
+  },
+}
 
 it('the local chain refuses a Heze epoch that is not after Gloas', async () => {
   await assert.rejects(
@@ -91,4 +132,19 @@ it('local Ethereum across Heze', async (t) => {
       found.map((response) => config.getForkName(response.value().message.slot)),
     )
   })
+
+  const configWithoutHeze = createChainForkConfig({ ...chainConfigFromJson(spec), HEZE_FORK_EPOCH: Infinity })
+
+  for (const requestWireFormat of [WireFormat.json, WireFormat.ssz]) {
+    const outdated = getClient({ baseUrl, globalInit: { requestWireFormat } }, { config: configWithoutHeze })
+
+    for (const [name, send] of Object.entries(REQUESTS)) {
+      await t.test(`refuses ${name} in ${requestWireFormat} with the version gloas in a slot of Heze`, async () => {
+        const response = await send(outdated)
+
+        assert.equal(response.status, 400)
+        assert.match(String(response.error()), /Eth-Consensus-Version is gloas, but slot \d+ is in the fork heze/)
+      })
+    }
+  }
 })
