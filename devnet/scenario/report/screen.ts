@@ -94,6 +94,11 @@ export class Screen {
     this.line(text)
   }
 
+  /** Prints an event that belongs to no stage. */
+  announce(text: string): void {
+    this.line(`${formatClock(Date.now() - this.#start)}  ! ${text}`)
+  }
+
   /** Prints an indented line. It has no clock, so that a command in it can be pasted. */
   note(text: string): void {
     this.line(`${INDENT}  ${text}`)

@@ -51,6 +51,8 @@ export const startChainStage: Stage<Setup, Ethereum> = {
     atEnd(() => connected.provider.destroy())
 
     const watchers = await startWatchers(context, connected, accounts.operators)
+    const { hezeEpoch } = context.profile.chain
+    const heze = hezeEpoch === undefined ? '' : `, Heze scheduled for epoch ${hezeEpoch}`
     return {
       added: {
         ...watchers,
@@ -58,7 +60,7 @@ export const startChainStage: Stage<Setup, Ethereum> = {
         deployer: deriveWallet(MNEMONIC, 0).connect(connected.provider),
         testKeyFile: writeTestKeyFile(),
       },
-      summary: `chain ${running.chainId}, ${slotSeconds} s slots, ${watchers.slotsPerEpoch} slots an epoch, Gloas from epoch ${running.gloasEpoch}`,
+      summary: `chain ${running.chainId}, ${slotSeconds} s slots, ${watchers.slotsPerEpoch} slots an epoch, Gloas from epoch ${running.gloasEpoch}${heze}`,
     }
   },
 }

@@ -55,11 +55,15 @@ export class BeaconApi {
   }
 
   async #get(path: string): Promise<unknown> {
+    return (await this.#getResponse(path))?.data
+  }
+
+  async #getResponse(path: string): Promise<Json | undefined> {
     // No timeout here: the stage has one, and a slow response alone is no failure.
     const response = await fetch(`${this.#url}${path}`, { headers: { accept: 'application/json' } })
     if (response.status === 404) return undefined
     if (!response.ok) throw new Error(`the beacon API answered ${response.status} to ${path}`)
-    return ((await response.json()) as { readonly data: unknown }).data
+    return (await response.json()) as Json
   }
 
   async header(id: string): Promise<Header | undefined> {
@@ -143,6 +147,11 @@ export class BeaconApi {
       })),
       syncBits: (body.sync_aggregate as Record<string, string>).sync_committee_bits ?? '0x',
     }
+  }
+
+  /** Returns the name of a block's fork, in lower case. */
+  async blockVersion(id: string): Promise<string | undefined> {
+    return (await this.#getResponse(`/eth/v2/beacon/blocks/${id}`))?.version as string | undefined
   }
 
   async committees(

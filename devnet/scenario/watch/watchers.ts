@@ -5,10 +5,11 @@ import { formatStatusLine } from '../report/status-line.ts'
 import { BeaconApi } from './beacon-api.ts'
 import { DutyWatch } from './duty-watch.ts'
 import { HeadWatch } from './heads.ts'
+import { HezeWatch } from './heze-watch.ts'
 
 /** Watches a chain's heads and duties from its current head until the scenario ends, and shows them on the screen. */
 export async function startWatchers(
-  { screen, slotSeconds, atEnd }: Setup,
+  { screen, slotSeconds, profile, atEnd }: Setup,
   { clients, chain, provider }: Connected,
   operators: readonly Operator[],
 ): Promise<Watched> {
@@ -18,6 +19,10 @@ export async function startWatchers(
   const heads = new HeadWatch(beacon)
   heads.onHead(({ slot }) => duties.catchUp(slot))
 
+  const { hezeEpoch } = profile.chain
+  const heze = hezeEpoch === undefined ? undefined : new HezeWatch(beacon, screen, hezeEpoch)
+  if (heze !== undefined) heads.onHead((head) => heze.onHead(head))
+
   const ended = new AbortController()
   void heads.follow(ended.signal)
   atEnd(() => ended.abort())
@@ -26,5 +31,5 @@ export async function startWatchers(
     if (position === undefined) return ''
     return formatStatusLine({ operators, position, slotsPerEpoch, slotSeconds, now: performance.now() })
   })
-  return { clients, chain, provider, beacon, slotsPerEpoch, heads, duties }
+  return { clients, chain, provider, beacon, slotsPerEpoch, heads, duties, heze }
 }

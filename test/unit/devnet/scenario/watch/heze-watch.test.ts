@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { HezeWatch } from '#devnet/scenario/watch/heze-watch.ts'
+
+const HEZE_EPOCH = 3
+const HEZE_SLOT = 12
+
+/** Shows a watch one head of each of these versions, in the slots from `HEZE_SLOT` on. */
+async function watchHeads(versions: readonly string[]) {
+  const announcements: string[] = []
+  const beacon = { blockVersion: async (root: string) => versions[Number(root)] }
+  const watch = new HezeWatch(beacon, { announce: (text) => void announcements.push(text) }, HEZE_EPOCH)
+  for (const index of versions.keys()) await watch.onHead({ root: String(index), slot: HEZE_SLOT + index })
+  return { watch, announcements }
+}
+
+describe('HezeWatch', () => {
+  it('announces the fork once, with the first head of Heze', async () => {
+    const { watch, announcements } = await watchHeads(['gloas', 'heze', 'heze'])
+
+    assert.equal(watch.slot, HEZE_SLOT + 1)
+    assert.equal(announcements.length, 1)
+    assert.match(String(announcements[0]), /Heze.*slot 13/)
+  })
+
+  it('announces nothing while the heads are of Gloas, even in the fork’s epoch', async () => {
+    const { announcements } = await watchHeads(['gloas', 'gloas'])
+
+    assert.deepEqual(announcements, [])
+  })
+
+  it('fails a story that has seen no head of Heze', async () => {
+    const { watch } = await watchHeads(['gloas'])
+
+    assert.throws(() => watch.assertForked(), /ended before the fork Heze in epoch 3/)
+  })
+
+  it('passes a story that has seen a head of Heze', async () => {
+    const { watch } = await watchHeads(['heze'])
+
+    assert.doesNotThrow(() => watch.assertForked())
+  })
+})
