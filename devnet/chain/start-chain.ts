@@ -4,6 +4,7 @@ import { createWriteStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { program } from './flags.ts'
 import type { ChainCommand, ChainOptions, ChainReady } from './options.ts'
 
 export type RunningChain = ChainReady & {
@@ -25,6 +26,12 @@ export type StartOptions = Partial<ChainOptions> & {
 
 const STOP_GRACE_MS = 5_000
 
+/** Returns the environment without the variables of flags. In a user's shell, those are meant for `npm run chain`. */
+function getInheritedEnv(): NodeJS.ProcessEnv {
+  const flagVariables = new Set(program.options.map(({ envVar }) => envVar))
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !flagVariables.has(name)))
+}
+
 /**
  * Starts a local chain as a child process, which exits when this process does. Resolves when it is ready. With
  * `verbose` its log goes to this process's stderr.
@@ -43,7 +50,7 @@ export async function startChain(options: StartOptions = {}): Promise<RunningCha
   const preset = slashingMultiplier === undefined ? {} : { CHAIN_SLASHING_MULTIPLIER: String(slashingMultiplier) }
   const child = spawn(process.execPath, [main, ...flags, ...(verbose || logFile !== undefined ? ['--verbose'] : [])], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    env: { ...process.env, ...preset },
+    env: { ...getInheritedEnv(), ...preset },
   })
   const ended = once(child, 'exit').then(([code]) => code as number | null)
   const { stdout, stderr } = child
