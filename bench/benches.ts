@@ -1,7 +1,7 @@
 import { listBlockRuns } from './blocks.ts'
 import { benchCeremonies } from './ceremonies.ts'
 import { listLineRuns } from './lines.ts'
-import { benchState } from './state.ts'
+import { benchState, STATE_SIZES } from './state.ts'
 import type { BenchResult } from './support/figures.ts'
 
 export type Amounts = {
@@ -13,6 +13,7 @@ export type Amounts = {
 
 const FORWARDED_DUTIES = ['attestation', 'sync-message', 'none'] as const
 const SMOKE_SLOTS = 2
+const SMOKE_STATE = { validators: 10_000, deposits: 1_000, registrations: 1_000 }
 
 /** Each benchmark as a list of runs, so that a result can be printed as soon as it is known. */
 export const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Promise<BenchResult>)[]>> = {
@@ -35,5 +36,5 @@ export const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (()
   seats: ({ epochs, isSmoke }) => [
     async () => (await import('./seats.ts')).benchSeats(isSmoke ? { epochs, slots: SMOKE_SLOTS } : { epochs }),
   ],
-  state: ({ isSmoke }) => [() => benchState(isSmoke ? { validators: 10_000, deposits: 1_000 } : {})],
+  state: ({ isSmoke }) => STATE_SIZES.map((size) => () => benchState(isSmoke ? { ...size, ...SMOKE_STATE } : size)),
 }
