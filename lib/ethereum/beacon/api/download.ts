@@ -1,4 +1,4 @@
-// The limits on the download of a beacon state. A state of mainnet has about 280 MB, so no fixed timeout suits both a
+// The limits on the download of a beacon state. A state of mainnet has 280 to 450 MB, so no fixed timeout suits both a
 // slow line and a node that hangs.
 import { getFetchErrorMessage } from '#common/errors.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
