@@ -1,6 +1,7 @@
 import { claimCdt, lockCdt, unlockCdt } from '#client/actions.ts'
 import { getReceiptEvents } from '#client/events.ts'
 import { getLatestView, type Network } from '#client/network.ts'
+import { explainCdtLock } from '#client/notices.ts'
 import { type CdtPosition, getCdtPositions, getOverview } from '#client/queries.ts'
 import { formatEth, formatExactEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
@@ -29,7 +30,7 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
     )
 
   const summary = [
-    `Lock ${formatExactEth(amount)} CDT. You receive a share of the fee, and cannot unlock the CDT until the lock expires.`,
+    `Lock ${formatExactEth(amount)} CDT. You receive a share of the fee. ${explainCdtLock(network)}`,
     ...(await readWarnings(network, await getOverview(network, view))).map(formatWarning),
   ]
   await confirmAndSend(

@@ -5,6 +5,7 @@ import type { Locator, Page } from 'playwright-core'
 import { computeNetRate, getPriceHistory } from '#client/history.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
 import { END_DATE_NOTICE } from '#client/notices.ts'
+import { formatRoughDuration } from '#common/text.ts'
 import { formatAmount, formatPercent } from '#dapp/src/format.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { assertPageReadable } from '#test/support/browser/checks.ts'
@@ -72,6 +73,26 @@ describe('the page', {
   }
 
   const getPreviewRows = (page: Page) => page.locator('.preview dt:visible').allTextContents()
+
+  describe('the form that locks CDT', () => {
+    async function openLockForm() {
+      const tab = await createTab()
+      await chain.giveCdt(tab.user.address, 5n * ETH)
+      await tab.to('cdt')
+      await tab.connect()
+      await tab.waitForText('You have')
+      return tab
+    }
+
+    it('shows the deployment’s lock period before the user signs', async () => {
+      const { cdtLockPeriod } = await openNetwork(chain.provider, chain.addresses.registry)
+
+      const tab = await openLockForm()
+
+      const notice = `You cannot unlock the CDT for about ${formatRoughDuration(cdtLockPeriod)}.`
+      assert.equal(await tab.page.getByText(notice).isVisible(), true, notice)
+    })
+  })
 
   describe('on a laptop', () => {
     it('shows the form, what is different, and one APR of 30 days without scrolling', async () => {

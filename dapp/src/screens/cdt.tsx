@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { claimCdt, lockCdt, unlockCdt } from '#client/actions.ts'
+import { explainCdtLock } from '#client/notices.ts'
 import { type CdtPosition, getCdtPositions } from '#client/queries.ts'
 import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
@@ -81,6 +82,7 @@ export function Cdt() {
           {balance > 0n && (
             <form class="card">
               <AmountField label="Amount" unit="CDT" text={text} balance={balance} />
+              <p>{explainCdtLock(network)}</p>
               <Action
                 name="lockCdt"
                 figure={formatAmount(amount ?? 0n)}
