@@ -3,6 +3,7 @@ import { getReceiptEvents } from '#client/events.ts'
 import { getLatestView, type Network } from '#client/network.ts'
 import { explainCdtLock } from '#client/notices.ts'
 import { type CdtPosition, getCdtPositions, getOverview } from '#client/queries.ts'
+import { checkCdtLock } from '#client/refusals.ts'
 import { formatEth, formatExactEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
 import { StakerError } from '#upkeep/staker/account.ts'
@@ -28,6 +29,9 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
       'INSUFFICIENT_BALANCE',
       `${address} holds only ${formatExactEth(balance)} CDT, and cannot lock more`,
     )
+
+  const refusal = checkCdtLock(amount)
+  if (refusal !== undefined) throw new StakerError('REFUSED', refusal)
 
   const summary = [
     `Lock ${formatExactEth(amount)} CDT. You receive a share of the fee. ${explainCdtLock(network)}`,

@@ -92,6 +92,15 @@ describe('the page', {
       const notice = `You cannot unlock the CDT for about ${formatRoughDuration(cdtLockPeriod)}.`
       assert.equal(await tab.page.getByText(notice).isVisible(), true, notice)
     })
+
+    it('refuses less than the minimum before it asks for an approval', async () => {
+      const tab = await openLockForm()
+
+      await tab.page.getByLabel('Amount').fill('0.5')
+
+      assert.equal(await tab.button('Lock 0.5 CDT').isDisabled(), true)
+      await tab.waitForText('The minimum amount to lock is 1 CDT.')
+    })
   })
 
   describe('on a laptop', () => {

@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals'
 import { claimCdt, lockCdt, unlockCdt } from '#client/actions.ts'
 import { explainCdtLock } from '#client/notices.ts'
 import { type CdtPosition, getCdtPositions } from '#client/queries.ts'
+import { checkCdtLock } from '#client/refusals.ts'
 import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
@@ -37,6 +38,9 @@ function Position({ position }: { readonly position: CdtPosition }) {
   )
 }
 
+const checkAmount = (amount: bigint, balance: bigint): string | undefined =>
+  amount > balance ? `You have ${formatAmount(balance)} CDT.` : checkCdtLock(amount)
+
 /** Shows what holders of CDT can do. Producers get this token beside their pay. */
 export function Cdt() {
   const text = useSignal('')
@@ -55,7 +59,7 @@ export function Cdt() {
   const isWoundDown = store.overview.value?.isWoundDown === true
   // After a wind-down there is no fee to share, so locking is not offered.
   const balance = isWoundDown ? 0n : (holdings?.balance ?? 0n)
-  const inputError = amount !== undefined && amount > balance ? `You have ${formatAmount(balance)} CDT.` : undefined
+  const inputError = amount ? checkAmount(amount, balance) : undefined
   return (
     <>
       <section class="hero">
