@@ -13,6 +13,11 @@ export const MISSED_DUTY_REASONS = {
     short: 'no data from the beacon node',
     long: 'The beacon node returned no attestation data or block for the slot, and no other member led the cluster to a decision.',
   },
+  UNREADABLE_BLOCK: {
+    blame: 'unknown',
+    short: 'cannot decode a block',
+    long: 'A block from the beacon node does not match the draft of Heze that this release supports. Either the node is faulty, or the fork needs a newer release.',
+  },
   NO_RANDAO: {
     blame: 'cluster',
     short: 'no RANDAO reveal',

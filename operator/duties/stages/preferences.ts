@@ -1,11 +1,10 @@
-import { getErrorMessage } from '#common/errors.ts'
 import type { BeaconNode, ProposerPreferences } from '#ethereum/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PublishedPreferences } from '../subscriptions.ts'
 import type { PreferencesDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { publishWithRetry, signMessage } from './ports.ts'
+import { publishWithRetry, signMessage, toBlockError } from './ports.ts'
 import { type RetryPorts, retryAhead } from './retry.ts'
 
 /**
@@ -42,7 +41,7 @@ export function createPreferencesStages(
  */
 async function fetchGasLimit(beacon: BeaconNode, block: string, signal: AbortSignal): Promise<bigint> {
   const gasLimit = await beacon.getGasLimit(block, signal).catch((cause) => {
-    throw new DutyError('NO_BEACON_DATA', getErrorMessage(cause), { cause })
+    throw toBlockError(cause)
   })
   if (gasLimit === undefined) throw new DutyError('NO_BEACON_DATA', `the beacon node does not have block ${block}`)
   return gasLimit
