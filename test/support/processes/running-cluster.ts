@@ -44,6 +44,8 @@ type Options = {
   /** How many pools of `maxPoolSize` there are. With 0, nobody stakes, and the start is much quicker. */
   readonly pools?: number
   readonly slotSeconds?: number
+  /** The epoch at which the chain forks to Heze. By default it stays in Gloas. */
+  readonly hezeEpoch?: number
   /** The address at which the chain listens, and at which the operators listen for peers. */
   readonly host?: string
   /** How many of the first operators in `producers` have no open port. */
@@ -143,6 +145,7 @@ export class RunningCluster {
     producers = PRODUCERS,
     pools: poolCount = 1,
     slotSeconds,
+    hezeEpoch,
     host = '127.0.0.1',
     closedPorts = 0,
     chainValidators,
@@ -160,6 +163,7 @@ export class RunningCluster {
       entryQueueEpochs: 0,
       stateHistory,
       ...(chainValidators !== undefined && { validators: chainValidators }),
+      ...(hezeEpoch !== undefined && { hezeEpoch }),
       slotSeconds: slotSeconds ?? computeSlotSeconds(measureVerification()),
       dataDir,
       logFile: join(dataDir, 'beacon.log'),
