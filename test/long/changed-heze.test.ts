@@ -1,7 +1,7 @@
 // Real operators on a chain whose Heze differs from the draft that this release knows.
 import '#devnet/chain/preset.ts'
 import assert from 'node:assert/strict'
-import { readFileSync, statSync } from 'node:fs'
+import { globSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, it } from 'node:test'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
@@ -14,6 +14,8 @@ import { openpools } from '../support/processes/operator-process.ts'
 import { RunningCluster, STAKER_INDEX } from '../support/processes/running-cluster.ts'
 
 const BOTH_CAUSES = /the beacon node is faulty, or the fork needs a newer release/
+/** The first rotation comes soon after the pool is active. */
+const TERM_EPOCHS = 20n
 
 const cluster = new RunningCluster()
 after(() => cluster.stop())
@@ -24,11 +26,23 @@ const getLogFile = ({ dataDir }: Operator): string => join(dataDir, 'operator.lo
 const isCausedByTest = ({ code, cause }: Finding): boolean =>
   code === 'NO_BACKUP' || (code === 'BLOCK_LOST' && !cause.includes(MISSED_DUTY_REASONS.NO_BEACON_DATA.short))
 
-async function restart(operator: Operator): Promise<void> {
+async function restart(operator: Operator, { losesState = false } = {}): Promise<void> {
   operator.state = 'stopped'
   operator.process?.signal('SIGTERM')
   await operator.process?.ended
+  if (losesState) for (const file of globSync(join(operator.dataDir, 'state.sqlite*'))) rmSync(file)
   startOperator(operator, cluster.parts.network, cluster.watchers)
+}
+
+/** Waits for the block with the next rotation. Returns the first slot of the new cluster. */
+async function waitForRotation(): Promise<number> {
+  const { contracts, slotsPerEpoch } = cluster.parts
+  const { clusters } = contracts
+  const takeover = await cluster.eventually(async () => {
+    const terms = await clusters.queryFilter(clusters.filters.TermBegun(), 0)
+    return terms.map(({ args }) => Number(args.takeover)).find((epoch) => epoch * slotsPerEpoch > cluster.slotNow())
+  })
+  return takeover * slotsPerEpoch
 }
 
 /** Starts a staker's rescue of 1 ETH, which also makes a balance proof due for the operators. */
@@ -76,6 +90,7 @@ it('a cluster under Heze', { timeout: 2_400_000 }, async (t) => {
   let change: Change | undefined
   await cluster.start({
     hezeEpoch: 3,
+    choices: { term: TERM_EPOCHS },
     async getClientUrls(clients) {
       const proxy = await startChangedHezeNode(clients.beaconUrl, () => change)
       t.after(proxy.stop)
@@ -88,6 +103,20 @@ it('a cluster under Heze', { timeout: 2_400_000 }, async (t) => {
   const head = await fetch(`${chain.beaconUrl}/eth/v2/beacon/blocks/head`)
   assert.equal(((await head.json()) as { version: string }).version, 'heze', 'the fork of the head')
 
+  await t.test('keeps attesting if its blocks change between a rotation and its takeover', async () => {
+    const takeoverSlot = await waitForRotation()
+    change = HEZE_CHANGES['a further body field']
+
+    await cluster.eventually(async () => cluster.slotNow() >= takeoverSlot || undefined)
+    await cluster.attestOn()
+  })
+
+  await t.test('keeps attesting after all operators have also lost their stored state', async () => {
+    await Promise.all(operators.map((operator) => restart(operator, { losesState: true })))
+
+    await cluster.attestOn()
+  })
+
   for (const [difference, next] of Object.entries(HEZE_CHANGES)) {
     await t.test(`if the final fork has ${difference}`, async (t) => {
       change = next
@@ -97,7 +126,7 @@ it('a cluster under Heze', { timeout: 2_400_000 }, async (t) => {
       const logStarts = new Map(operators.map((operator) => [operator, statSync(getLogFile(operator)).size]))
 
       await t.test('keeps attesting after all operators have restarted', async () => {
-        await Promise.all(operators.map(restart))
+        await Promise.all(operators.map((operator) => restart(operator)))
         await cluster.attestOn()
       })
 

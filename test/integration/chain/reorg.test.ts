@@ -48,7 +48,7 @@ it('the network through a reorganization', async (t) => {
         spec,
         store,
         own: { operators: [] },
-        finalPayload: createFinalPayload(beacon),
+        finalPayload: createFinalPayload(beacon, connected.rpc),
         pollMs: 300,
         subscribeToHeads,
         log,

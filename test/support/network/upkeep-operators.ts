@@ -72,7 +72,7 @@ export async function startOperators(
       deployment,
       spec,
       own: { operators: [] },
-      finalPayload: createFinalPayload(hub),
+      finalPayload: createFinalPayload(hub, rpc),
       pollMs,
       subscribeToHeads,
       log,

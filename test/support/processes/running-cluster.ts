@@ -7,7 +7,7 @@ import { deployNetwork } from '#deploy/deploy.ts'
 import { type ProtocolParameters, readParameters } from '#deploy/parameters.ts'
 import { GETH_STATE_HISTORY } from '#devnet/chain/options.ts'
 import { type RunningChain, startChain } from '#devnet/chain/start-chain.ts'
-import { connectContracts } from '#devnet/scenario/contracts.ts'
+import { type Contracts, connectContracts } from '#devnet/scenario/contracts.ts'
 import {
   createOperator,
   type Endpoints,
@@ -67,6 +67,7 @@ type Options = {
 type Parts = {
   readonly chain: RunningChain
   readonly network: Endpoints
+  readonly contracts: Contracts
   /** In the order of their numbers. */
   readonly operators: readonly Operator[]
   readonly beacon: BeaconApi
@@ -249,7 +250,8 @@ export class RunningCluster {
     heads.onHead(({ slot }) => duties.catchUp(slot))
     void heads.follow(signal)
 
-    const { pools } = connectContracts(addresses, provider)
+    const contracts = connectContracts(addresses, provider)
+    const { pools } = contracts
     const keys = await this.eventually(async () => {
       const found = await Promise.all(
         Array.from({ length: poolCount }, async (_, at) => (await pools.keys(at + 1)).publicKey),
@@ -260,6 +262,6 @@ export class RunningCluster {
       const active = (await beacon.validators('head', keys)).filter(({ status }) => status === 'active_ongoing')
       return active.length === keys.length ? active.map(({ index }) => index) : undefined
     })
-    return { chain, network, operators, beacon, duties, heads, slotsPerEpoch, validators }
+    return { chain, network, contracts, operators, beacon, duties, heads, slotsPerEpoch, validators }
   }
 }

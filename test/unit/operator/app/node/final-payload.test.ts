@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import type { Epoch, Root } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
 import { toRoot } from '#common/parse.ts'
+import { TaskMonitor } from '#common/tasks.ts'
 import { describeUndecodable } from '#ethereum/beacon/unreadable.ts'
+import type { Rpc } from '#ethereum/execution/rpc.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
+import type { BeaconHub } from '#operator/app/node/beacon-hub.ts'
 import { createFinalPayload } from '#operator/app/node/final-payload.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const root = (byte: string): Root => toRoot(`0x${byte.repeat(32)}`)
 
@@ -13,19 +18,22 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
   let isAway = false
   let isMissing = false
   const requests: string[] = []
-  const finalPayload = createFinalPayload({
-    latest: () => ({ head: undefined, finalized }),
-    getFinality: async () => {
-      const none = { epoch: 0 as Epoch, root: root('00') }
-      return { previousJustified: none, justified: none, finalized: none, isOptimistic: false }
-    },
-    async getPayloadHash(block) {
-      if (isAway) throw new Error('nobody answers')
-      if (isMissing) return undefined
-      requests.push(block)
-      return block as Root
-    },
-  })
+  const finalPayload = createFinalPayload(
+    partialMock<BeaconHub>({
+      latest: () => ({ head: undefined, finalized }),
+      getFinality: async () => {
+        const none = { epoch: 0 as Epoch, root: root('00') }
+        return { previousJustified: none, justified: none, finalized: none, isOptimistic: false }
+      },
+      async getPayloadHash(block) {
+        if (isAway) throw new Error('nobody answers')
+        if (isMissing) return undefined
+        requests.push(block)
+        return block as Root
+      },
+    }),
+    partialMock<Rpc>({}),
+  )
   assert.equal(await finalPayload(), undefined)
 
   finalized = { epoch: 3 as Epoch, block: root('aa') }
@@ -46,12 +54,50 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
   assert.deepEqual(requests, [root('aa'), root('bb')])
 })
 
-it('createFinalPayload returns no payload after a restart if the finalized block cannot be decoded', async () => {
-  const finalPayload = createFinalPayload({
-    latest: () => ({ head: undefined, finalized: { epoch: 3 as Epoch, block: root('aa') } }),
-    getFinality: () => assert.fail('the event has the checkpoint'),
-    getPayloadHash: () => Promise.reject(new BeaconError('MALFORMED', describeUndecodable('block', 'heze'))),
+describe('createFinalPayload, if the finalized block of slot 96 cannot be decoded', () => {
+  const CHECKPOINT_SLOT = 96
+  const PAYLOAD = root('ee')
+
+  /** @param clientsSlot is the slot of the block that the execution client calls finalized */
+  function setUp(clientsSlot: number | undefined, message = describeUndecodable('block', 'heze')) {
+    const beacon = partialMock<BeaconHub>({
+      spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, slotChanges: [] },
+      latest: () => ({ head: undefined, finalized: { epoch: 3 as Epoch, block: root('aa') } }),
+      getHeader: async () => ({ slot: CHECKPOINT_SLOT }),
+      getPayloadHash: () => Promise.reject(new BeaconError('MALFORMED', message)),
+    })
+    const rpc = partialMock<Rpc>({
+      async getBlock() {
+        if (clientsSlot === undefined) throw new Error('nobody answers')
+        return { hash: PAYLOAD, timestamp: clientsSlot * 12 }
+      },
+    })
+    const tasks = new TaskMonitor(() => 0)
+    return { finalPayload: createFinalPayload(beacon, rpc, { ...silentLog, tasks }), tasks }
+  }
+
+  it('returns the execution client’s finalized block if that is from slot 95', async () => {
+    assert.equal(await setUp(CHECKPOINT_SLOT - 1).finalPayload(), PAYLOAD)
   })
 
-  assert.equal(await finalPayload(), undefined)
+  it('returns no payload if the execution client calls that of slot 96 final, which it is not yet', async () => {
+    assert.equal(await setUp(CHECKPOINT_SLOT).finalPayload(), undefined)
+  })
+
+  it('returns no payload if the execution client is down', async () => {
+    assert.equal(await setUp(undefined).finalPayload(), undefined)
+  })
+
+  it('keeps reporting that the block cannot be decoded', async () => {
+    const { finalPayload, tasks } = setUp(CHECKPOINT_SLOT - 1)
+
+    await finalPayload()
+    await finalPayload()
+
+    assert.equal(tasks.list()[0]?.failure?.reason, describeUndecodable('block', 'heze'))
+  })
+
+  it('does not take the execution client’s word if the block is malformed in another fork', async () => {
+    await assert.rejects(setUp(CHECKPOINT_SLOT - 1, 'not a block').finalPayload(), { code: 'MALFORMED' })
+  })
 })
