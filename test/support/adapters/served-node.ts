@@ -76,9 +76,9 @@ export class ServedNode {
   }
 
   /** Starts the server, and connects to it as an operator does. */
-  async connect(spec: object = SPEC): Promise<BeaconNodeClient> {
+  async connect(spec: object = SPEC, genesis = GENESIS): Promise<BeaconNodeClient> {
     this.data('/eth/v1/config/spec', spec)
-    this.data('/eth/v1/beacon/genesis', GENESIS)
+    this.data('/eth/v1/beacon/genesis', genesis)
     this.data('/eth/v1/beacon/states/head/finality_checkpoints', {
       previous_justified: { epoch: '1', root: root('01') },
       current_justified: { epoch: '2', root: root('02') },
