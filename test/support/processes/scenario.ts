@@ -10,6 +10,9 @@ import type { Outcome } from '#devnet/scenario/report/outcome.ts'
 
 const MAIN = fileURLToPath(new URL('../../../devnet/scenario/main.ts', import.meta.url))
 
+/** The last line of `npm start -- --once`. */
+type PrintedOutcome = Outcome & { readonly rescued?: string; readonly hezeSlot?: number }
+
 type Options = {
   readonly executionUrl: string
   readonly beaconUrl: string
@@ -37,6 +40,14 @@ export async function runScenario({ executionUrl, beaconUrl, folder, signal }: O
     '--keep',
     join(folder, 'scenario'),
   ]
+  return await runFullStory(flags, signal)
+}
+
+/**
+ * Runs `npm start -- --full --once` with further flags, and shows its output. Returns its outcome.
+ * @throws Error if it fails, or the signal's reason.
+ */
+export async function runFullStory(flags: readonly string[], signal: AbortSignal): Promise<PrintedOutcome> {
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, '--full', '--once', ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
@@ -52,6 +63,6 @@ export async function runScenario({ executionUrl, beaconUrl, folder, signal }: O
 
   const [code] = await closed
   signal.throwIfAborted()
-  if (code !== 0) throw new Error(`the scenario failed: its logs are in ${folder}`)
-  return JSON.parse(lastLine) as Outcome
+  if (code !== 0) throw new Error(`the scenario failed: ${lastLine}`)
+  return JSON.parse(lastLine) as PrintedOutcome
 }
