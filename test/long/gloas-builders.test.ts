@@ -1,20 +1,19 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Gwei } from '#common/ids.ts'
-import { toPublicKey, toRoot } from '#common/parse.ts'
-import { BUILDER_KEY, BUILDER_PRICE_GWEI } from '#devnet/chain/beacon/builder-key.ts'
+import { BUILDER_PRICE_GWEI } from '#devnet/chain/beacon/builder-key.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
-import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
-import { getGenesisFork } from '#ethereum/spec/validator-messages.ts'
 import { until } from '../support/adapters/wait.ts'
-import { FEE_RECIPIENT, ignoringErrors, sendDeposit, startChainCluster } from '../support/processes/chain-cluster.ts'
+import {
+  depositBuilderStake,
+  FEE_RECIPIENT,
+  ignoringErrors,
+  startChainCluster,
+} from '../support/processes/chain-cluster.ts'
 
 /** The cluster's validator is active a few epochs before. */
 const GLOAS_EPOCH = 12
 const SLOT_SECONDS = 3
-const STAKE_GWEI = 100 * 10 ** 9
 const PAUSE_MS = 200
 const TIMEOUT_MS = 600_000
 
@@ -35,17 +34,7 @@ it('a cluster takes a builder’s bid after Gloas, and the chain pays its pool',
     'the last epochs before the fork',
     async () => ((await node.getHeader('head'))?.slot ?? 0) >= lastEpochs,
   )
-
-  const pubkey = BUILDER_KEY.toPublicKey().toBytes()
-  const credentials = toRoot(`0xb0${'00'.repeat(11)}${'b1'.repeat(20)}`)
-  const message = {
-    publicKey: toPublicKey(bytesToHex(pubkey)),
-    withdrawalCredentials: credentials,
-    amount: BigInt(STAKE_GWEI) as Gwei,
-  }
-  const root = computeSigningRoot({ type: 'deposit', ...message }, getGenesisFork(node.spec.genesisForkVersion))
-  const signature = BUILDER_KEY.sign(hexToBytes(root)).toBytes()
-  await sendDeposit(chain, { pubkey, withdrawalCredentials: hexToBytes(credentials), amount: STAKE_GWEI, signature })
+  await depositBuilderStake(chain, node)
 
   // The cluster's own blocks are empty. So nothing but a builder's payment can reach its pool.
   const provider = await connectProvider(chain.executionUrl)

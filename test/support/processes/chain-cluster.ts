@@ -4,12 +4,14 @@ import { Contract, HDNodeWallet } from 'ethers'
 import { computeThreshold } from '#client/cluster.ts'
 import type { Address, Gwei, MemberIndex, PoolId, ProducerId, Root, ValidatorIndex } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'
+import { toPublicKey, toRoot } from '#common/parse.ts'
+import { BUILDER_KEY } from '#devnet/chain/beacon/builder-key.ts'
 import { type RunningChain, startChain } from '#devnet/chain/start-chain.ts'
 import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
 import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
-import { hexToBytes } from '#ethereum/spec/hex.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
 import { getGenesisFork } from '#ethereum/spec/validator-messages.ts'
 import { systemClock } from '#operator/adapters/clock.ts'
@@ -29,6 +31,9 @@ const listMembers = (size: number): ProducerId[] => Array.from({ length: size },
 export const MEMBERS = listMembers(SIZE)
 /** Not the address that the chain's own blocks pay. */
 export const FEE_RECIPIENT = `0x${'5e'.repeat(20)}` as Address
+/** The chain's builder collects its payloads' fees here. */
+export const BUILDER_ADDRESS = `0x${'b1'.repeat(20)}` as Address
+const BUILDER_STAKE_GWEI = 100 * 10 ** 9
 /** A fifth of the chain's ETH, so that the validator is often drawn. */
 const ETHER = 128
 const PAUSE_MS = 200
@@ -57,12 +62,12 @@ export const ignoringErrors = (condition: () => Promise<boolean>) => (): Promise
     throw error
   })
 
-/** Sends a signed deposit to the deposit contract, and waits until the chain has it. */
-export async function sendDeposit(chain: RunningChain, data: phase0.DepositData): Promise<void> {
+/** Sends a signed deposit to the deposit contract from a prefunded account, and waits until the chain has it. */
+async function sendDeposit(chain: RunningChain, data: phase0.DepositData, account = 0): Promise<void> {
   // The beacon node sets the preset, which comes before anything of Lodestar's.
   const { ssz } = await import('@lodestar/types')
   const provider = await connectProvider(chain.executionUrl)
-  const wallet = HDNodeWallet.fromPhrase(chain.mnemonic, undefined, "m/44'/60'/0'/0/0").connect(provider)
+  const wallet = HDNodeWallet.fromPhrase(chain.mnemonic, undefined, `m/44'/60'/0'/0/${account}`).connect(provider)
   const call = new Contract(chain.depositContract, DEPOSIT_ABI, wallet).getFunction('deposit')
   const sent = await call(
     data.pubkey,
@@ -77,9 +82,27 @@ export async function sendDeposit(chain: RunningChain, data: phase0.DepositData)
   provider.destroy()
 }
 
+/** Deposits the stake of the chain's builder. It becomes a builder only if that deposit is still queued at Gloas. */
+export async function depositBuilderStake(chain: RunningChain, node: BeaconNodeClient): Promise<void> {
+  const pubkey = BUILDER_KEY.toPublicKey().toBytes()
+  const credentials = toRoot(`0xb0${'00'.repeat(11)}${BUILDER_ADDRESS.slice(2)}`)
+  const message = {
+    publicKey: toPublicKey(bytesToHex(pubkey)),
+    withdrawalCredentials: credentials,
+    amount: BigInt(BUILDER_STAKE_GWEI) as Gwei,
+  }
+  const root = computeSigningRoot({ type: 'deposit', ...message }, getGenesisFork(node.spec.genesisForkVersion))
+  const signature = BUILDER_KEY.sign(hexToBytes(root)).toBytes()
+  const data = { pubkey, withdrawalCredentials: hexToBytes(credentials), amount: BUILDER_STAKE_GWEI, signature }
+  // The cluster's deposit may be on its way from the first account.
+  await sendDeposit(chain, data, 1)
+}
+
 type ProcessOverrides = {
   /** The number of members. */
   readonly size?: number
+  /** Also deposits the builder's stake at the start. It stays queued until epoch 3, so Gloas must come by then. */
+  readonly hasBuilder?: boolean
   /** Returns what stands between the members and their beacon node, which is pruned and checkpoint-synced. */
   readonly proxyBeacon?: (url: string) => Promise<string>
   readonly getLog?: (member: ProducerId) => Log
@@ -96,6 +119,7 @@ export async function startChainCluster(
   options: Parameters<typeof startChain>[0] = {},
   {
     size = SIZE,
+    hasBuilder = false,
     proxyBeacon = async (url) => url,
     getLog = () => silentLog,
     wrapPorts = (ports) => (ports.network.self === size ? undefined : ports),
@@ -233,7 +257,7 @@ export async function startChainCluster(
 
   try {
     const node = await connectBeaconNode({ url: chain.beaconUrl, log: silentLog })
-    await deposit(node)
+    await Promise.all([deposit(node), hasBuilder && depositBuilderStake(chain, node)])
 
     let validatorIndex: ValidatorIndex | undefined
 
