@@ -2,11 +2,11 @@ import { getErrorMessage } from '#common/errors.ts'
 import type { Root } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'
 import { trackTask } from '#ethereum/background.ts'
-import { isUnreadable } from '#ethereum/beacon/unreadable.ts'
 import type { GetFinalizedPayload } from '#ethereum/execution/finality.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { getSlotStartTime } from '#ethereum/spec/slots.ts'
+import { isUnreadable } from '#ethereum/spec/unreadable.ts'
 import type { BeaconHub } from './beacon-hub.ts'
 
 type Beacon = Pick<BeaconHub, 'spec' | 'latest' | 'getFinality' | 'getHeader' | 'getPayloadHash'>
