@@ -1,4 +1,3 @@
-import { getErrorMessage } from '#common/errors.ts'
 import type { Root } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'
 import { trackTask } from '#ethereum/background.ts'
@@ -6,7 +5,7 @@ import type { GetFinalizedPayload } from '#ethereum/execution/finality.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { getSlotStartTime } from '#ethereum/spec/slots.ts'
-import { isUnreadable } from '#ethereum/spec/unreadable.ts'
+import { isUndecodable } from '#ethereum/spec/unreadable.ts'
 import type { BeaconHub } from './beacon-hub.ts'
 
 type Beacon = Pick<BeaconHub, 'spec' | 'latest' | 'getFinality' | 'getHeader' | 'getPayloadHash'>
@@ -32,7 +31,11 @@ export function createFinalPayload(
     if (epoch === 0 || block === decodedBlock) return
 
     const payload = await beacon.getPayloadHash(block, signal).catch(async (error: unknown) => {
-      if (isUnreadable(getErrorMessage(error))) known = (await askClient(block, signal).catch(() => undefined)) ?? known
+      if (!isUndecodable(error)) throw error
+
+      const fallback = await askClient(block, signal).catch(() => undefined)
+      // Another caller may have decoded the block meanwhile.
+      if (block !== decodedBlock) known = fallback ?? known
       throw error
     })
     // After a sync from a checkpoint, nodes lack this block for a while.
@@ -56,7 +59,7 @@ export function createFinalPayload(
     const task = { log, name: 'reading the finalized beacon block', signal }
     await trackTask(task, () => refresh(signal)).catch((error: unknown) => {
       // Waiting does not make a block readable. A restarted operator follows the head from its stored state meanwhile.
-      if (known === undefined && !isUnreadable(getErrorMessage(error))) throw error
+      if (known === undefined && !isUndecodable(error)) throw error
     })
     return known
   }

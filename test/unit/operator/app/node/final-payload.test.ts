@@ -6,7 +6,7 @@ import { toRoot } from '#common/parse.ts'
 import { TaskMonitor } from '#common/tasks.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
-import { describeUndecodable } from '#ethereum/spec/unreadable.ts'
+import { decodeServed, describeUndecodable } from '#ethereum/spec/unreadable.ts'
 import type { BeaconHub } from '#operator/app/node/beacon-hub.ts'
 import { createFinalPayload } from '#operator/app/node/final-payload.ts'
 import { partialMock } from '#test/support/mock.ts'
@@ -58,13 +58,15 @@ describe('createFinalPayload, if the finalized block of slot 96 cannot be decode
   const CHECKPOINT_SLOT = 96
   const PAYLOAD = root('ee')
 
+  const failToDecode = async () => decodeServed('block', 'heze', assert.fail)
+
   /** @param clientsSlot is the slot of the block that the execution client calls finalized */
-  function setUp(clientsSlot: number | undefined, message = describeUndecodable('block', 'heze')) {
+  function setUp(clientsSlot: number | undefined, getPayloadHash: () => Promise<Root> = failToDecode) {
     const beacon = partialMock<BeaconHub>({
       spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, slotChanges: [] },
       latest: () => ({ head: undefined, finalized: { epoch: 3 as Epoch, block: root('aa') } }),
       getHeader: async () => ({ slot: CHECKPOINT_SLOT }),
-      getPayloadHash: () => Promise.reject(new BeaconError('MALFORMED', message)),
+      getPayloadHash,
     })
     const rpc = partialMock<Rpc>({
       async getBlock() {
@@ -97,7 +99,18 @@ describe('createFinalPayload, if the finalized block of slot 96 cannot be decode
     assert.equal(tasks.list()[0]?.failure?.reason, describeUndecodable('block', 'heze'))
   })
 
-  it('does not take the execution client’s word if the block is malformed in another fork', async () => {
-    await assert.rejects(setUp(CHECKPOINT_SLOT - 1, 'not a block').finalPayload(), { code: 'MALFORMED' })
+  it('keeps a payload that a concurrent call has decoded', async (t) => {
+    const getPayloadHash = t.mock.fn(async () => root('dd'), failToDecode, { times: 1 })
+    const { finalPayload } = setUp(CHECKPOINT_SLOT - 1, getPayloadHash)
+
+    await Promise.all([finalPayload(), finalPayload()])
+
+    assert.equal(await finalPayload(), root('dd'))
+  })
+
+  it('does not take the execution client’s word because a node’s error response quotes our message', async () => {
+    const refuse = () => Promise.reject(new BeaconError('REFUSED', describeUndecodable('block', 'heze')))
+
+    await assert.rejects(setUp(CHECKPOINT_SLOT - 1, refuse).finalPayload(), { code: 'REFUSED' })
   })
 })
