@@ -124,7 +124,9 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
     await net.proveBalances()
     for (let i = 0; i < ids.length; i += 32) await withdrawalQueue.finalize()
 
-    const known = { addresses: net.addresses, provider: net.ethers.provider } satisfies Partial<
+    const { provider } = net.ethers
+    const { chainId } = await provider.getNetwork()
+    const known = { addresses: net.addresses, chainId, provider } satisfies Partial<
       Record<keyof ClientNetwork, unknown>
     > as unknown as ClientNetwork
     const calls = await claimInBatches(known, ids, staker.address)
