@@ -8,6 +8,7 @@ import {
   joinKeys,
   WAIT_SLOTS,
 } from '#test/support/operator/early-joins.ts'
+import { memoryStore } from '#test/support/operator/pay.ts'
 
 // A member is "early" if its join arrives within a wait of `WAIT_SLOTS` slots.
 describe('trackEarlyJoins', () => {
@@ -50,7 +51,8 @@ describe('trackEarlyJoins', () => {
   })
 
   it('deletes the record of an attempt that is over', async () => {
-    const { start, passSlots, store } = createMachine()
+    const store = memoryStore()
+    const { start, passSlots } = createMachine(store)
     await start({ joins: [join(1)], attempt: 1 })
     assert.equal(store.size(), 1)
 
