@@ -13,15 +13,34 @@ export const PRODUCERS_DIR = 'producers'
 export const getProducerDir = (dataDir: string, number: number): string =>
   number === 1 ? dataDir : join(dataDir, PRODUCERS_DIR, String(number))
 
+/** Returns the numbers of the folders in `PRODUCERS_DIR`, in ascending order. */
+function listFolderNumbers(dataDir: string): readonly number[] {
+  const producersDir = join(dataDir, PRODUCERS_DIR)
+  const names = isPresent(producersDir) ? readdirSync(producersDir) : []
+  const numbers = names.filter((name) => /^([2-9]|[1-9]\d+)$/.test(name)).map(Number)
+  return numbers.sort((a, b) => a - b)
+}
+
+const hasKeys = (dir: string): boolean => isPresent(join(dir, SIGNER_DIR))
+
 /**
  * Returns the directories of all producers, by number. Those without keys are left out: their creation was interrupted.
  */
 export function listProducerDirs(dataDir: string): readonly [string, ...string[]] {
-  const producersDir = join(dataDir, PRODUCERS_DIR)
-  const names = isPresent(producersDir) ? readdirSync(producersDir) : []
-  const numbers = names.filter((name) => /^([2-9]|[1-9]\d+)$/.test(name)).map(Number)
-  const dirs = numbers.sort((a, b) => a - b).map((number) => getProducerDir(dataDir, number))
-  return [dataDir, ...dirs.filter((dir) => isPresent(join(dir, SIGNER_DIR)))]
+  const dirs = listFolderNumbers(dataDir).map((number) => getProducerDir(dataDir, number))
+  return [dataDir, ...dirs.filter(hasKeys)]
+}
+
+/**
+ * Returns the gaps among the producers' numbers, each as its first and last number: a folder without keys, or folders
+ * that are missing before a later one. Nothing shows that the last folder is missing.
+ */
+export function listProducerGaps(dataDir: string): readonly (readonly [first: number, last: number])[] {
+  return listFolderNumbers(dataDir).flatMap((number, index, numbers) => {
+    const first = (numbers[index - 1] ?? 1) + 1
+    const last = hasKeys(getProducerDir(dataDir, number)) ? number - 1 : number
+    return first > last ? [] : [[first, last] as const]
+  })
 }
 
 /** The inverse of `getProducerDir`. */
