@@ -40,6 +40,7 @@ const PROVIDER_METHODS: Readonly<Record<string, string>> = {
   getBlockNumber: 'eth_blockNumber',
   getCode: 'eth_getCode',
   getNetwork: 'eth_chainId',
+  getTransactionCount: 'eth_getTransactionCount',
 }
 
 /** Returns every kind of request as "target name". */
@@ -51,6 +52,7 @@ export function listRequestKinds(): readonly string[] {
       'lib/{contracts,upkeep}/**/*.ts',
       'lib/ethereum/{beacon,execution,endpoints}/**/*.ts',
       'lib/ethereum/transactions/fees.ts',
+      'lib/rpc/nonce-search.ts',
       // `run` verifies the deployment when it starts.
       'deploy/verify/*.ts',
       'lib/client/creations.ts',
