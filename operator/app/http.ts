@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import { escapeInJson } from '#common/text.ts'
 import { describeListenFailure } from '../adapters/listen-failure.ts'
 import { rewriteHints } from './layout.ts'
 import type { NodeMetrics } from './metrics.ts'
@@ -17,7 +18,7 @@ const PROMETHEUS = 'text/plain; version=0.0.4; charset=utf-8'
 const json = (value: object, code = 200): HttpResponse => ({
   code,
   type: 'application/json; charset=utf-8',
-  text: rewriteHints(JSON.stringify(value)),
+  text: escapeInJson(rewriteHints(JSON.stringify(value))),
 })
 
 /**

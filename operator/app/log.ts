@@ -3,7 +3,7 @@
 
 import type { Log, LogData } from '#common/log.ts'
 import { TaskMonitor } from '#common/tasks.ts'
-import { escapeControls } from '#common/text.ts'
+import { escapeControls, escapeInJson } from '#common/text.ts'
 import { LOG_LEVELS, type LogFormat, type LogLevel } from './config.ts'
 import { rewriteHints } from './layout.ts'
 
@@ -120,7 +120,8 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
 const toJson = (value: unknown): string =>
   JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part))
 
-const formatJson = ({ level, time, msg, data }: Entry): string => `${toJson({ level, time, ...data, msg })}\n`
+const formatJson = ({ level, time, msg, data }: Entry): string =>
+  `${escapeInJson(toJson({ level, time, ...data, msg }))}\n`
 
 /**
  * Formats a line for a terminal: local time, level, message and data. Control characters are escaped, so that text from

@@ -28,6 +28,15 @@ it('formatText writes one line, and escapes control characters', () => {
   )
 })
 
+it('createLog writes JSON without control characters, which still parses to the same text', () => {
+  const reason = '\u001b[2J\u009bH\u007f'
+
+  const { stdout } = spawnSync(process.execPath, service(`log.info('refused', ${JSON.stringify({ reason })})`))
+
+  assert.doesNotMatch(String(stdout).trimEnd(), /\p{Cc}/u)
+  assert.equal(JSON.parse(String(stdout)).reason, reason)
+})
+
 it('createLog uses bounded memory if stdout is stuck, and SIGTERM still ends the process', async (test) => {
   const code = `
     for (let line = 0; line < 10_000; line++) log.info('x'.repeat(1_000))

@@ -53,6 +53,17 @@ it('startHttp serves the status page, which is built on its first request', asyn
   await http.close()
 })
 
+it('startHttp escapes control characters in the status, which curl prints to a terminal', async (test) => {
+  const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
+  const status = () => partialMock<OperatorStatus>({ notReady: [{ reason: '\u009bH' }] })
+  const http = await startHttp({ host: '127.0.0.1', port, status, metrics: {} as NodeMetrics, page: () => {} })
+  test.after(http.close)
+
+  const response = await fetch(`http://127.0.0.1:${port}/status`)
+
+  assert.equal(await response.text(), '{"notReady":[{"reason":"\\u009bH"}]}')
+})
+
 it('a port that Docker publishes serves the status page, but not the page with a wallet', async (test) => {
   const files = async () => [{ name: 'index.html', content: '<!doctype html>' }]
   const pages = [
