@@ -17,7 +17,7 @@ import {
 } from './calls.ts'
 import { onLines } from './channel.ts'
 import { decodeLine, encodeLine } from './codec.ts'
-import { type ChildSigner, dialSigner, type SignerEndpoint, spawnSigner } from './transport.ts'
+import { type ChildSigner, dialSigner, type Ending, type SignerEndpoint, spawnSigner } from './transport.ts'
 
 /** How many calls may wait for a response. Further ones fail with BUSY, so a stalled signer costs bounded memory. */
 export const MAX_PENDING_CALLS = 4_096
@@ -27,6 +27,8 @@ const MAX_PENDING_TEXT = 64 << 20
 const PROBE_INTERVAL_MS = 5_000
 /** After this many checks without a response, the signer counts as dead. */
 const MAX_SILENT_PROBES = { remote: 2, child: 12 }
+/** The TLS alert of a server that has another pre-shared key. The code's middle part differs between OpenSSL's versions. */
+const WRONG_KEY_CODE = /^ERR_SSL_.*_ALERT_BAD_RECORD_MAC$/
 
 export type RemoteSigner = Pick<Greeting, 'seed' | 'lost'> & {
   /** The keys of each producer, with its number within the data directory. */
@@ -174,10 +176,10 @@ function openConnection(signer: SignerEndpoint | ChildSigner, { onLost, onLogLin
       giveUp(`the signer process has not responded for ${(maxSilentProbes * PROBE_INTERVAL_MS) / 1_000} s`)
   }, PROBE_INTERVAL_MS)
 
-  const ended = transport.ended.then((reason) => {
+  const ended = transport.ended.then(({ reason, code }) => {
     closeReason ??= reason
     clearInterval(probeTimer)
-    greeted.reject(isChild ? createLostError() : toConnectError(signer, closeReason))
+    greeted.reject(isChild ? createLostError() : toConnectError(signer, { reason: closeReason, code }))
     for (const call of pending.values()) call.reject(createLostError())
     pending.clear()
     if (greeting !== undefined && !isClosing) onLost(closeReason)
@@ -211,10 +213,9 @@ function openConnection(signer: SignerEndpoint | ChildSigner, { onLost, onLogLin
   }
 }
 
-function toConnectError({ host, port }: SignerEndpoint, reason: string): RemoteSignerError {
+function toConnectError({ host, port }: SignerEndpoint, { reason, code = '' }: Ending): RemoteSignerError {
   const label = `the signer process at ${host}:${port}`
-  // The signer sends a TLS alert only if the pre-shared key is wrong.
-  if (reason.includes('alert'))
+  if (WRONG_KEY_CODE.test(code))
     return new RemoteSignerError('WRONG_ACCESS_KEY', `${label} rejected the access key: copy it again`)
   return new RemoteSignerError('UNREACHABLE', `${label} is unreachable: ${reason}`)
 }

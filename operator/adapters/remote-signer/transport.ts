@@ -9,10 +9,13 @@ export type SignerEndpoint = { readonly host: string; readonly port: number; rea
 /** How to spawn a signer: Node's arguments, and additional environment variables. */
 export type ChildSigner = { readonly args: readonly string[]; readonly env: Readonly<Record<string, string>> }
 
+/** Why a connection has ended. `code` is that of the socket's error, if there was one. */
+export type Ending = { readonly reason: string; readonly code?: string | undefined }
+
 export type Transport = {
   readonly socket: Duplex
-  /** Resolves with the reason when the connection has ended. A child signer has exited by then. */
-  readonly ended: Promise<string>
+  /** Resolves when the connection has ended. A child signer has exited by then. */
+  readonly ended: Promise<Ending>
   /** Ends the connection by force. */
   kill(): void
 }
@@ -25,10 +28,10 @@ export function dialSigner({ host, port, accessKey }: SignerEndpoint): Transport
   const socket = connect({ ...ENCRYPTION, host, port, checkServerIdentity: () => undefined, pskCallback })
   socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS)
 
-  const ended = new Promise<string>((resolve) => {
-    socket.on('error', (error) => resolve(getErrorMessage(error)))
+  const ended = new Promise<Ending>((resolve) => {
+    socket.on('error', (error: NodeJS.ErrnoException) => resolve({ reason: getErrorMessage(error), code: error.code }))
     socket.once('close', () =>
-      resolve('the signer process closed the connection: it has exited, or another process has taken over'),
+      resolve({ reason: 'the signer process closed the connection: it has exited, or another process has taken over' }),
     )
   })
   return { socket, ended, kill: () => socket.destroy() }
@@ -44,9 +47,11 @@ export function spawnSigner({ args, env }: ChildSigner, onLogLine: (line: string
   })
   onLines(child.stdout as Readable, onLogLine)
 
-  const ended = new Promise<string>((resolve) => {
-    child.on('error', (error) => resolve(`cannot start the signer process: ${getErrorMessage(error)}`))
-    child.once('close', (status, signal) => resolve(`the signer process exited with ${signal ?? `status ${status}`}`))
+  const ended = new Promise<Ending>((resolve) => {
+    child.on('error', (error) => resolve({ reason: `cannot start the signer process: ${getErrorMessage(error)}` }))
+    child.once('close', (status, signal) =>
+      resolve({ reason: `the signer process exited with ${signal ?? `status ${status}`}` }),
+    )
   })
   // Socket errors are ignored: the child's exit status is the more useful reason.
   const socket = (child.stdio[PARENT_CHANNEL] as Duplex).on('error', () => undefined)
