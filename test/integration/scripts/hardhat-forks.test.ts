@@ -6,6 +6,7 @@ import { toQuantity, ZeroAddress } from 'ethers'
 import { network } from 'hardhat'
 import { createHardhatRuntimeEnvironment } from 'hardhat/hre'
 import { LOCAL_CHAINS } from '#common/local-chain.ts'
+import { listen } from '#devnet/dev/hardhat-server.ts'
 import { type DevNetwork, startDevNetwork, TEST_ACCOUNT } from '#devnet/dev/network.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import exampleConfig from '#sdk/examples/hardhat.config.ts'
@@ -21,8 +22,8 @@ async function type(line: string, variables: Readonly<Record<string, string>> = 
 
 async function serveEmptyChain(chainId: number) {
   const server = await network.createServer({ override: { chainId, loggingEnabled: false } }, '127.0.0.1', 0)
-  const { port } = await server.listen()
-  return { port, url: `http://127.0.0.1:${port}`, close: () => server.close() }
+  const { port, close } = await listen(server)
+  return { port, url: `http://127.0.0.1:${port}`, close }
 }
 
 for (const [project, networks] of Object.entries({ 'this project': network, 'the example project': example.network })) {

@@ -1,4 +1,5 @@
 import { network as hardhat } from 'hardhat'
+import { listen } from '#devnet/dev/hardhat-server.ts'
 import { deployTestNetwork, type TestNetwork } from '#sdk/testing.ts'
 
 /** The chain id of `npm start`. */
@@ -9,7 +10,7 @@ export type ServedTestNetwork = TestNetwork & { readonly url: string; close(): P
 /** Serves a Hardhat node on a free port, with a network that the kit has deployed. */
 export async function serveTestNetwork(chainId: number): Promise<ServedTestNetwork> {
   const override = { chainId, initialDate: new Date(), loggingEnabled: false }
-  const server = await hardhat.createServer({ override }, '127.0.0.1', 0)
-  const url = `http://127.0.0.1:${(await server.listen()).port}`
+  const server = await listen(await hardhat.createServer({ override }, '127.0.0.1', 0))
+  const url = `http://127.0.0.1:${server.port}`
   return { ...(await deployTestNetwork(url)), url, close: () => server.close() }
 }
