@@ -22,7 +22,7 @@ const POOL_CREATION_GAS =
   measured.report
 
 /**
- * Gas after Glamsterdam. The storage slots were counted by hand in the contracts. Literal numbers were measured on geth
+ * Gas after Glamsterdam. The storage slots were counted in the contracts' source, not measured. Literal numbers were measured on geth
  * (docs/gas.md), or are estimates.
  */
 const GAS = {

@@ -12,7 +12,6 @@ const BOND = parseEther('4')
 const CHARGE = parseEther('0.1')
 const PLACES = Array.from({ length: 16 }, (_, index) => index)
 
-/** A review found each of these attacks. */
 describe('Attacks of clusters and their members, with mainnet.json', () => {
   let net: Network
   let restore: () => Promise<void>
