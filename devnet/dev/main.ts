@@ -1,12 +1,12 @@
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command, InvalidArgumentError } from 'commander'
+import PQueue from 'p-queue'
 import { createPageLoader } from '#cli/page/loader.ts'
 import { rejectFlagsConsumedByNpm } from '#cli/support/arguments.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { TEST_KEY } from '#common/local-chain.ts'
 import { servePage } from '#dapp/server/serve.ts'
-import { Serial } from '../chain/beacon/serial.ts'
 import { formatExportLine, writeTestKeyFile } from '../environment.ts'
 import { choosePort, DEFAULT_PORTS } from '../ports.ts'
 import { COMMAND_HELP, runCommand } from './commands.ts'
@@ -65,12 +65,12 @@ Type here:
 Ready. Ctrl-C stops the network.`)
 
 // Commands and upkeep take turns, because each sets the timestamps of the blocks that it mines.
-const serial = new Serial()
+const serial = new PQueue({ concurrency: 1 })
 
 /** A step can fail, for instance if a user's transaction is mined in the middle of it. The network stays up. */
 async function runStep(name: string, step: () => Promise<string | undefined>): Promise<void> {
   try {
-    const message = await serial.run(step)
+    const message = await serial.add(step)
     if (message !== undefined) console.log(message)
   } catch (error) {
     console.error(`${name} failed: ${getErrorMessage(error)}`)

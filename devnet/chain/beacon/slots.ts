@@ -61,7 +61,7 @@ export async function runSlots(options: {
 
   const prepare = (): void => {
     chain.serial
-      .run(() => producer.prepare())
+      .add(() => producer.prepare())
       .catch(logError('The next block could not be prepared', chain.head.slot + 1))
   }
 
@@ -91,10 +91,10 @@ export async function runSlots(options: {
     // From Gloas on a slow payload does not delay its block, so it need not be finished early.
     if (hasSeparatePayloads(chain.config, slot + 1)) return
     await chain.clock.until(slot, FINISH_PAYLOAD_AT, signal)
-    await chain.serial.run(() => producer.finish())
+    await chain.serial.add(() => producer.finish())
   }
 
-  await chain.serial.run(() => producer.prepare()).catch(logError('The next block could not be prepared', 1))
+  await chain.serial.add(() => producer.prepare()).catch(logError('The next block could not be prepared', 1))
 
   try {
     for (let slot = 1; ; slot = Math.max(slot + 1, chain.clock.slot)) {

@@ -289,7 +289,7 @@ export class ForkingChain {
     await duties.propose(slot)
     if (this.attests) duties.attest(slot)
     if (this.attests) duties.attestPayload(slot)
-    await chain.serial.run(() => producer.prepare())
+    await chain.serial.add(() => producer.prepare())
   }
 }
 

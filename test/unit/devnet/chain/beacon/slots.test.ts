@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { ForkName } from '@lodestar/params'
-import { Serial } from '#devnet/chain/beacon/serial.ts'
+import PQueue from 'p-queue'
 import { runSlots } from '#devnet/chain/beacon/slots.ts'
 import { partialMock } from '#test/support/mock.ts'
 
@@ -23,7 +23,7 @@ it('runSlots finishes a payload in the slot before its block, so that the block 
     chain: {
       clock,
       config: { getForkSeq: () => 0, getForkName: () => ForkName.electra },
-      serial: new Serial(),
+      serial: new PQueue({ concurrency: 1 }),
       emitter: { on: () => ({}) },
       head: { slot: 0 },
     },
