@@ -1,3 +1,5 @@
+import { alignColumns } from '#common/text.ts'
+
 export type Unit = 'ms' | 'kB' | 'MB' | 'requests'
 
 /** What was measured of one thing: every sample, or its percentiles. */
@@ -77,12 +79,6 @@ export function formatTable({ title, figures, notes }: BenchResult): string {
     ...[p50, p95, p99, mean].map((value) => String(value)),
     String(samples),
   ])
-  const widths = header.map((name, column) => Math.max(name.length, ...cells.map((row) => row[column]?.length ?? 0)))
-  const line = (row: readonly string[]): string =>
-    row
-      .map((cell, column) => (column === 0 ? cell.padEnd(widths[0] ?? 0) : cell.padStart(widths[column] ?? 0)))
-      .join('  ')
-  return [title, ...(cells.length > 0 ? [header, ...cells] : []).map(line), ...notes.map((note) => `  ${note}`)].join(
-    '\n',
-  )
+  const table = cells.length > 0 ? alignColumns([header, ...cells], 'right') : []
+  return [title, ...table, ...notes.map((note) => `  ${note}`)].join('\n')
 }

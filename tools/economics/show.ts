@@ -1,3 +1,5 @@
+import { alignColumns } from '#common/text.ts'
+
 /** A part of one as a percentage with `digits` behind the point. */
 export function percent(part: number, digits = 1): string {
   const shown = (part * 100).toFixed(digits)
@@ -14,9 +16,4 @@ export const plain = (value: number): string => value.toLocaleString('en-US', { 
 export const rounded = (value: number, digits = 2): string => plain(Number(value.toPrecision(digits)))
 
 /** A table for the terminal: the first column to the left, the others to the right. */
-export function columns(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)))
-  const aligned = (cell: string, column: number): string =>
-    column === 0 ? cell.padEnd(widths[0] ?? 0) : cell.padStart(widths[column] ?? 0)
-  return rows.map((row) => row.map(aligned).join('  ')).join('\n')
-}
+export const columns = (rows: readonly (readonly string[])[]): string => alignColumns(rows, 'right').join('\n')
