@@ -1,6 +1,10 @@
 import { describeStop } from '#client/operator/answers.ts'
 import { readStatus } from '../status/table.ts'
 
+/** Returns whether an error, or one of its causes, says that nothing listens at a port. */
+const isRefused = (error: unknown): boolean =>
+  error instanceof Error && (('code' in error && error.code === 'ECONNREFUSED') || isRefused(error.cause))
+
 /**
  * Returns a line that says what stopping the operator at `url` would cost, or none if nothing listens there. It never
  * rejects, because the advice must not keep anybody from installing an update.
@@ -11,7 +15,6 @@ export async function readStopAdvice(url: string): Promise<readonly string[]> {
   try {
     return [`${question} ${describeStop((await readStatus(url)).stop)}`]
   } catch (error) {
-    const isStopped = error instanceof Error && error.message.includes('ECONNREFUSED')
-    return isStopped ? [] : [`${question} Unknown. It is not responding, or it is running an older release.`]
+    return isRefused(error) ? [] : [`${question} Unknown. It is not responding.`]
   }
 }

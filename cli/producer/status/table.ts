@@ -65,13 +65,7 @@ export async function readStatus(endpoint: string, dataDir?: string): Promise<Op
     .then((text) => JSON.parse(text, escapeText))
     .catch(() => undefined)
 
-  if (response.ok && typeof body === 'object' && body !== null && 'producers' in body) {
-    if ('clusters' in body) return body as OperatorStatus
-    throw new AppError(
-      'NO_ANSWER',
-      `the operator at ${where} is running an older release: restart it to switch to this one`,
-    )
-  }
+  if (response.ok && typeof body === 'object' && body !== null && 'clusters' in body) return body as OperatorStatus
 
   throw new AppError(
     'NO_ANSWER',
