@@ -3,7 +3,6 @@
 import { type JsonRpcProvider, type Provider, type TransactionResponse, toQuantity } from 'ethers'
 import { ChainError } from './errors.ts'
 import type { BlockRange } from './logs.ts'
-import { findReceipt } from './receipt.ts'
 
 /** How far back a used nonce is searched. A node that prunes keeps the state of only its last blocks, 128 in geth. */
 const RECENT_BLOCKS = 64
@@ -55,7 +54,8 @@ async function findReceiptInBlock(provider: JsonRpcProvider, { blockNumber, hash
 
 /**
  * Returns a function to poll once a nonce is used. It takes the hashes of all versions of our transaction, and returns
- * undefined while neither a receipt nor a block shows what has used the nonce. It throws like `findReceipt`.
+ * undefined while neither a receipt nor a block shows what has used the nonce. It never rejects, so a wait that
+ * counts its polls comes to an end.
  * @param getReceipt asks the node's index for a receipt
  */
 export function createNonceUseReader(
@@ -77,8 +77,11 @@ export function createNonceUseReader(
   }
 
   return async (hashes) => {
-    const found = await findReceipt(hashes, getReceipt)
-    if (found !== undefined) return found as NonceUse
+    for (const hash of hashes.toReversed()) {
+      // A failed lookup of one version must hide neither another version nor the blocks.
+      const receipt = await getReceipt(hash).catch(() => null)
+      if (receipt != null) return { hash, receipt: receipt as RawReceipt }
+    }
 
     // A search downloads a whole block, so the pause doubles after each.
     return Number.isInteger(Math.log2(++misses)) ? searchBlocks(hashes).catch(() => undefined) : undefined
