@@ -1,6 +1,7 @@
 import {
   BLAME_LABELS,
   describeEarnings,
+  describeForks,
   describeHealth,
   describePools,
   describeStop,
@@ -112,6 +113,7 @@ export function formatSummary(status: OperatorStatus, { isVerbose = false, now =
       'State',
       `${findings.some(({ code }) => code === 'STARTING') ? 'starting' : status.state}. ${gas}Backup: ${describeBackupStatus(status, now)}`,
     ),
+    ...(status.forks ? formatRow('Fork', describeForks(status.forks)) : []),
     ...formatDraws(status, now),
   ]
 }

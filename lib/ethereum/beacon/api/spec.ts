@@ -2,6 +2,7 @@ import type { Hex } from '#common/ids.ts'
 import { toRoot } from '#common/parse.ts'
 import { describeNotABeaconNode, servesJsonRpc } from '#ethereum/endpoints/kinds.ts'
 import { BeaconError, type ChainSpec, type SlotChange } from '#ethereum/ports/beacon.ts'
+import { type NodeForks, parseBlobEpochs } from '#ethereum/spec/forks.ts'
 import { getData } from './rest.ts'
 import { parseSlotSchedule } from './slot-schedule.ts'
 
@@ -54,7 +55,7 @@ const filterAfterGenesis = (lengths: readonly SlotChange[]): readonly SlotChange
 const FORK = /_FORK_(EPOCH|VERSION)$/
 
 /** The part of the spec that can change when a node is upgraded: the epochs of forks and of new slot durations. */
-export type Schedule = { readonly forks: Readonly<Record<string, string>>; readonly slotChanges: readonly SlotChange[] }
+export type Schedule = NodeForks & { readonly slotChanges: readonly SlotChange[] }
 
 /**
  * Reads a node's schedule.
@@ -63,7 +64,8 @@ export type Schedule = { readonly forks: Readonly<Record<string, string>>; reado
 export async function loadSchedule(source: { readonly url: string; readonly timeoutMs: number }): Promise<Schedule> {
   const served = await getData({ ...source, path: '/eth/v1/config/spec' })
   const forks = Object.fromEntries(Object.entries(pickScalarValues(served)).filter(([key]) => FORK.test(key)))
-  return { forks, slotChanges: filterAfterGenesis(parseSlotSchedule(served as Record<string, unknown>)) }
+  const values = served as Record<string, unknown>
+  return { forks, blobEpochs: parseBlobEpochs(values), slotChanges: filterAfterGenesis(parseSlotSchedule(values)) }
 }
 
 export async function loadGenesis(

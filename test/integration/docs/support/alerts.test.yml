@@ -108,3 +108,20 @@ tests:
         exp_samples:
           - { labels: '{alertname="OpenPoolsWarning",instance="a",code="BALANCE_PROOF_LATE"}', value: 1 }
           - { labels: '{alertname="OpenPoolsWarning",instance="a",code="POOL_SLASHED"}', value: 1 }
+  - name: after an hour, a's fork is 49 hours away, b's 47, c's has begun, and d lacks none
+    interval: 5m
+    input_series:
+      - { series: 'openpools_ready{instance="a"}', values: 1x12 }
+      - { series: 'openpools_findings{instance="a",code="NODE_OUTDATED",severity="warning"}', values: 1x12 }
+      - { series: 'openpools_missing_fork_timestamp_seconds{instance="a"}', values: 180000x12 }
+      - { series: 'openpools_missing_fork_timestamp_seconds{instance="b"}', values: 172800x12 }
+      - { series: 'openpools_missing_fork_timestamp_seconds{instance="c"}', values: 600x12 }
+      - series: 'openpools_missing_fork_timestamp_seconds{instance="d"}'
+        values: NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN
+    promql_expr_test:
+      - expr: count by (instance, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{instance="a",severity="warning"}', value: 1 }
+          - { labels: '{instance="b",severity="critical"}', value: 1 }
+          - { labels: '{instance="c",severity="critical"}', value: 1 }

@@ -256,6 +256,7 @@ describe('readStatus', () => {
       findings: [FINDING],
       networkWaitsFor: 'producers',
       unknownFork: { name: 'heze', at: NOW, node: 'http://beacon:5052' },
+      forks: { current: { name: 'gloas', epoch: 1, at: 0 }, next: { name: 'heze', epoch: 2, at: NOW } },
       gas: { spent: '1', dailyGasBudget: '2', maxGasPrice: '3', heldBack: [{ label: 'draw', at: 0, reason: 'dear' }] },
       endpoints: { beacon: [node, { ...node, state: 'up', version: 'v1' }], execution: [node] },
       pools: [{ ...POOL, deposit: { tries: 1, last: 'missed' }, stall: { code: 'BLOCKED', reason: 'no proof' } }],

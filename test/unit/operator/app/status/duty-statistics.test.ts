@@ -113,6 +113,8 @@ describe('duty statistics and metrics', () => {
           { stall: null, producerId: 4, phase: 'active', members: [9], share: false },
         ],
         unknownFork: null,
+        forks: { current: { name: 'gloas', at: 1_600_000_000_000 }, next: { name: 'heze', at: 1_900_000_000_000 } },
+        missingForkAt: 1_900_000_000_000,
         balance: '500000000000000000',
         gas: {
           spent: '20000000000000000',
@@ -128,6 +130,9 @@ describe('duty statistics and metrics', () => {
     for (const line of [
       'openpools_operator_balance_eth 0.5',
       'openpools_gas_spent_eth 0.02',
+      'openpools_fork_timestamp_seconds{fork="gloas",state="current"} 1600000000',
+      'openpools_fork_timestamp_seconds{fork="heze",state="next"} 1900000000',
+      'openpools_missing_fork_timestamp_seconds 1900000000',
       'openpools_gas_budget_eth 0.05',
       'openpools_gas_held_back_timestamp_seconds 1700000060',
       'openpools_earned_eth{producer="4"} 1.5',
