@@ -1,4 +1,4 @@
-import { describeHealth, isWoundDown } from '#client/operator/answers.ts'
+import { describeForks, describeHealth, isWoundDown } from '#client/operator/answers.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import type {
   CeremonySummary,
@@ -83,6 +83,7 @@ export function getOperatorFacts(summary: OperatorSummary) {
     'Other operators': `${peersConnected} of ${peersKnown} connected`,
     ...getEndpointFacts('Beacon node', endpoints.beacon),
     ...getEndpointFacts('Execution client', endpoints.execution),
+    ...(summary.forks && { Fork: describeForks(summary.forks) }),
     'Pools served': [...new Set(pools.map(({ poolId }) => poolId))].join(', ') || 'none yet',
     ...(diskFree === null ? {} : { 'Free disk space': `${(diskFree / GIB).toFixed(1)} GiB` }),
     Version: version,
