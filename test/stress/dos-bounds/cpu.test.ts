@@ -11,6 +11,7 @@ const { root, settle } = await import('#test/support/operator/duties.ts')
 const { ceremonyFloods, openCeremony, openRotation, rotationFloods } = await import('./ceremonies.ts')
 const { depositFloods, openDeposit } = await import('./deposit.ts')
 const { createForwardedCommits, dutyFloods, openDuties } = await import('./duties.ts')
+const { forkFloods, openForks } = await import('./forks.ts')
 const { openPay, payFloods } = await import('./pay.ts')
 
 /** An eighth of a processor, in microseconds a second: what one peer may take. */
@@ -64,6 +65,7 @@ const ROWS: readonly (readonly [string, Row])[] = [
   ...listRows('ceremony', 'rotation', () => openRotation(), rotationFloods()),
   ...listRows('deposit', 'deposit', openDeposit, depositFloods()),
   ...listRows('pay', 'participation', openPay, payFloods()),
+  ...listRows('fork', 'fork announcement', openForks, forkFloods()),
 ]
 
 it('countWork counts the signatures that the operator makes or checks', (test) => {

@@ -70,6 +70,28 @@ describe('startNetwork', () => {
     await until('the end of the connection', isEnded, 50_000)
   })
 
+  it('asks a peer only once for a channel that its release lacks, and keeps using the others', async () => {
+    const [node, older] = await Promise.all([start(1), startRawHost(2)])
+    node.follow(oneCluster([await getAddress(node), await registeredAt(2)]))
+    let hasDuty = false
+    await older.handle(getChannelProtocol('duty'), (stream) =>
+      stream.addEventListener('message', () => {
+        hasDuty = true
+      }),
+    )
+    const connection = await older.dial(multiaddr(node.addresses()[0]))
+    await until('connected', () => node.status()[0]?.connected === true)
+    let streams = 0
+    ;(connection as unknown as { readonly muxer: EventTarget }).muxer.addEventListener('stream', () => streams++)
+
+    node.send(toProducerId(2), 'fork', bytes('hello'))
+    await until('the message is dropped', () => node.status()[0]?.dropped === 1)
+    assert.equal(streams, 1)
+
+    node.send(toProducerId(2), 'duty', bytes('hello'))
+    await until('the duty message', () => hasDuty)
+  })
+
   it("switches to a producer's new process while the old one is still connected", async () => {
     const [a, b] = await pair()
     const received: string[] = []

@@ -224,7 +224,7 @@ describe('a full burst on each channel is delivered', () => {
         const large = Math.floor((bytes.burst - 200 * messages.burst) / (message + HEADER_BYTES))
         b.onMessage(channel, () => missing--)
         for (let at = 0; at < messages.burst; at++)
-          a.send(b.self, channel, new Uint8Array(at < large ? message : 200 - HEADER_BYTES))
+          a.send(b.self, channel, new Uint8Array(at < large ? message : Math.min(message, 200 - HEADER_BYTES)))
         missing += messages.burst
       }
 

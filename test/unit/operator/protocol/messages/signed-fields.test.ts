@@ -337,6 +337,7 @@ const CASES: Readonly<Record<Channel, Cases<string>>> = {
   ceremony: listCeremonyCases(),
   deposit: listDepositCases(),
   pay: listPayCases(),
+  fork: { newest: 'it is never passed on, and only warns' },
 }
 
 /** Returns the fields whose change has an effect on a receiver. */
