@@ -4,8 +4,8 @@ import type { Operator } from '../operators.ts'
 import { formatStatusLine } from '../report/status-line.ts'
 import { BeaconApi } from './beacon-api.ts'
 import { DutyWatch } from './duty-watch.ts'
+import { FORKS, ForkWatch } from './fork-watch.ts'
 import { HeadWatch } from './heads.ts'
-import { HezeWatch } from './heze-watch.ts'
 
 /** Watches a chain's heads and duties from its current head until the scenario ends, and shows them on the screen. */
 export async function startWatchers(
@@ -19,9 +19,11 @@ export async function startWatchers(
   const heads = new HeadWatch(beacon)
   heads.onHead(({ slot }) => duties.catchUp(slot))
 
-  const { hezeEpoch } = profile.chain
-  const heze = hezeEpoch === undefined ? undefined : new HezeWatch(beacon, screen, hezeEpoch)
-  if (heze !== undefined) heads.onHead((head) => heze.onHead(head))
+  const forks = FORKS.flatMap((name) => {
+    const epoch = profile.chain[`${name}Epoch`]
+    return epoch === undefined ? [] : new ForkWatch(beacon, screen, name, epoch)
+  })
+  for (const fork of forks) heads.onHead((head) => fork.onHead(head))
 
   const ended = new AbortController()
   void heads.follow(ended.signal)
@@ -31,5 +33,5 @@ export async function startWatchers(
     if (position === undefined) return ''
     return formatStatusLine({ operators, position, slotsPerEpoch, slotSeconds, now: performance.now() })
   })
-  return { clients, chain, provider, beacon, slotsPerEpoch, heads, duties, heze }
+  return { clients, chain, provider, beacon, slotsPerEpoch, heads, duties, forks }
 }

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { HezeWatch } from '#devnet/scenario/watch/heze-watch.ts'
+import { type ForkName, ForkWatch } from '#devnet/scenario/watch/fork-watch.ts'
 
 const HEZE_EPOCH = 3
 const HEZE_SLOT = 12
 
 /** Shows a watch one head of each of these versions, in the slots from `HEZE_SLOT` on. */
-async function watchHeads(versions: readonly string[]) {
+async function watchHeads(versions: readonly string[], fork: ForkName = 'heze') {
   const announcements: string[] = []
   const beacon = { blockVersion: async (root: string) => versions[Number(root)] }
-  const watch = new HezeWatch(beacon, { announce: (text) => void announcements.push(text) }, HEZE_EPOCH)
+  const watch = new ForkWatch(beacon, { announce: (text) => void announcements.push(text) }, fork, HEZE_EPOCH)
   for (const index of versions.keys()) await watch.onHead({ root: String(index), slot: HEZE_SLOT + index })
   return { watch, announcements }
 }
 
-describe('HezeWatch', () => {
+describe('ForkWatch', () => {
   it('announces the fork once, with the first head of Heze', async () => {
     const { watch, announcements } = await watchHeads(['gloas', 'heze', 'heze'])
 
@@ -39,5 +39,17 @@ describe('HezeWatch', () => {
     const { watch } = await watchHeads(['heze'])
 
     assert.doesNotThrow(() => watch.assertForked())
+  })
+
+  it('announces Gloas with the first head after Fulu, even if that is of Heze already', async () => {
+    const { announcements } = await watchHeads(['fulu', 'heze'], 'gloas')
+
+    assert.deepEqual(announcements, ['the chain has forked to Gloas, as of the block in slot 13'])
+  })
+
+  it('names --gloas-epoch if a story has stayed in Fulu', async () => {
+    const { watch } = await watchHeads(['fulu'], 'gloas')
+
+    assert.throws(() => watch.assertForked(), /--gloas-epoch/)
   })
 })
