@@ -6,7 +6,7 @@ import { getErrorMessage } from '#common/errors.ts'
 import { toEpoch, toSlot } from '#common/parse.ts'
 import { formatTime } from '#common/text.ts'
 import { createReader, toTransactionRequest } from '#contracts/contracts.ts'
-import { type Clients, openClients } from '#upkeep/clients.ts'
+import { type Clients, describeBeaconLag, openClients } from '#upkeep/clients.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import { getSlotTimestamp } from '#upkeep/task.ts'
@@ -35,6 +35,9 @@ function connect(): ReturnType<typeof openClients> {
 
 async function buildNextCall(requestId: bigint): Promise<ProofCall | undefined> {
   const { rpc, deployment, beacon, proofs } = await connect()
+  const lag = await describeBeaconLag({ rpc, beacon }, signal)
+  if (lag !== undefined) throw new Error(lag)
+
   const slot = (await beacon.getHeader('head', signal))?.slot ?? 0
   const head = { slot: toSlot(slot), epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)) }
   const contracts = createReader({ rpc, deployment })
