@@ -7,7 +7,7 @@ import { type Change, convert } from './changed-heze.ts'
 
 const PASSED_HEADERS = /^(accept|content-type|eth-.*)$/
 
-const pickHeaders = (headers: Iterable<[string, unknown]>): Record<string, string> =>
+export const pickHeaders = (headers: Iterable<[string, unknown]>): Record<string, string> =>
   Object.fromEntries(
     [...headers].flatMap(([name, value]) => (PASSED_HEADERS.test(name) ? [[name, String(value)]] : [])),
   )

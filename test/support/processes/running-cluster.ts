@@ -44,6 +44,8 @@ type Options = {
   /** How many pools of `maxPoolSize` there are. With 0, nobody stakes, and the start is much quicker. */
   readonly pools?: number
   readonly slotSeconds?: number
+  /** The epoch at which the chain forks to Gloas. By default that is right after its start. */
+  readonly gloasEpoch?: number
   /** The epoch at which the chain forks to Heze. By default it stays in Gloas. */
   readonly hezeEpoch?: number
   /** The address at which the chain listens, and at which the operators listen for peers. */
@@ -146,6 +148,7 @@ export class RunningCluster {
     producers = PRODUCERS,
     pools: poolCount = 1,
     slotSeconds,
+    gloasEpoch,
     hezeEpoch,
     host = '127.0.0.1',
     closedPorts = 0,
@@ -164,6 +167,7 @@ export class RunningCluster {
       entryQueueEpochs: 0,
       stateHistory,
       ...(chainValidators !== undefined && { validators: chainValidators }),
+      ...(gloasEpoch !== undefined && { gloasEpoch }),
       ...(hezeEpoch !== undefined && { hezeEpoch }),
       slotSeconds: slotSeconds ?? computeSlotSeconds(measureVerification()),
       dataDir,
