@@ -5,11 +5,14 @@ export function downloadFile(name: string, type: string, content: string): void 
   URL.revokeObjectURL(url)
 }
 
-/** Returns a day in the form of RFC 5545, such as 20261224. */
-const formatIcsDate = (seconds: number): string =>
-  new Date(seconds * 1_000).toISOString().slice(0, 10).replaceAll('-', '')
+/** Returns the UTC day of a time (milliseconds since 1970) in the form of RFC 5545, such as 20261224. */
+const formatIcsDate = (ms: number): string => new Date(ms).toISOString().slice(0, 10).replaceAll('-', '')
 
-const DAY = 86_400
+/** Like `formatIcsDate` for a time in seconds, in the user's time zone, as the page shows all dates. */
+function formatLocalIcsDate(seconds: number, daysLater = 0): string {
+  const date = new Date(seconds * 1_000)
+  return formatIcsDate(Date.UTC(date.getFullYear(), date.getMonth(), date.getDate() + daysLater))
+}
 
 /** Returns an iCalendar file with one all-day event. */
 export function createCalendarEvent({
@@ -27,9 +30,9 @@ export function createCalendarEvent({
     'PRODID:-//Open Pools//EN',
     'BEGIN:VEVENT',
     `UID:${time}@open-pools`,
-    `DTSTAMP:${formatIcsDate(Date.now() / 1_000)}T000000Z`,
-    `DTSTART;VALUE=DATE:${formatIcsDate(time)}`,
-    `DTEND;VALUE=DATE:${formatIcsDate(time + DAY)}`,
+    `DTSTAMP:${formatIcsDate(Date.now())}T000000Z`,
+    `DTSTART;VALUE=DATE:${formatLocalIcsDate(time)}`,
+    `DTEND;VALUE=DATE:${formatLocalIcsDate(time, 1)}`,
     `SUMMARY:${title}`,
     `URL:${url}`,
     'END:VEVENT',

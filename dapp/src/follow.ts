@@ -27,14 +27,32 @@ const DOUBT_MESSAGES: Readonly<Record<Doubt, string>> = {
     'Another transaction from your account may have replaced this one. If you sped it up, it may have succeeded. Check your wallet before you dismiss it and try again.',
 }
 
-/** Returns the record of an action after the chain has decided its open call. */
-function applyOutcome(transaction: Transaction, { outcome, hash }: InclusionResult): Transaction {
+/** Returns the record of an action after the chain has decided its open call. A dismissed action reappears with it. */
+function applyOutcome(open: Transaction, { outcome, hash }: InclusionResult): Transaction {
+  const transaction = { ...open, isDismissed: false }
   const hashes = hash === undefined ? transaction.hashes : [...transaction.hashes, hash]
   if (outcome !== 'done') return toFailed({ ...transaction, hashes }, FAILURE_MESSAGES[outcome])
 
   const next = { ...transaction, hashes, doneCount: transaction.doneCount + 1, sent: undefined, error: '' }
   if (transaction.sent?.isLast === true) return { ...next, stage: 'done' }
+  if (open.isDismissed) return toFailed(next, 'You dismissed this action, so start again.')
   return sendingIds.has(transaction.id) ? { ...next, stage: 'preparing' } : toFailed(next, INTERRUPTED)
+}
+
+/**
+ * Returns whether the transaction that was found for a call is another action's. A user who dismisses an action and
+ * repeats it has two equal calls open, and one transaction must not close both.
+ */
+function belongsToOther({ id, account, isDismissed }: Transaction, sent: Sent, hash: string): boolean {
+  const isRepetition = (other: Transaction) =>
+    !other.isDismissed && other.sent?.to === sent.to && other.sent.data === sent.data && other.sent.value === sent.value
+  const others = transactions.value.filter((other) => other.id !== id && other.account === account)
+  return (
+    hash !== sent.hash &&
+    others.some(
+      (other) => other.sent?.hash === hash || other.hashes.includes(hash) || (isDismissed && isRepetition(other)),
+    )
+  )
 }
 
 type Sources = { readonly network: Network; readonly wallet: Connection | undefined }
@@ -62,6 +80,12 @@ async function follow(transaction: Transaction, sent: Sent, { network, wallet }:
   // The new balances have to be on the page before it says "Done".
   await refresh()
   signal.throwIfAborted()
+
+  if (result.hash !== undefined && belongsToOther(transaction, sent, result.hash)) {
+    const head = store.view.value?.block.number ?? block
+    return updateTransaction(transaction.id, { sent: { ...sent, block: Math.max(block + 1, head) } })
+  }
+
   updateTransaction(transaction.id, applyOutcome(transaction, result))
 }
 

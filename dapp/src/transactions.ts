@@ -48,13 +48,15 @@ const transactionSchema = record({
   hashes: list(text(66), MAX_LENGTH),
   /** What went wrong, in the stages `unknown` and `failed`. */
   error: text(MAX_LENGTH, ANY_TEXT),
+  /** Whether the user has dismissed the action while the wallet had its call, which stays valid. */
+  isDismissed: optional(boolean),
 })
 
 /** One action of the user. It may take several calls. */
 export type Transaction = Infer<typeof transactionSchema>
 export type Stage = Transaction['stage']
 
-/** The actions that are not dismissed, of all accounts, the oldest first. */
+/** The actions that are not forgotten, of all accounts, the oldest first. */
 export const transactions = signal<readonly Transaction[]>([])
 
 export const isOpen = ({ stage }: Transaction): boolean => stage !== 'done' && stage !== 'failed'
@@ -82,23 +84,32 @@ function save(transaction: Transaction): void {
   show(transaction.id, transaction)
 }
 
-/** Forgets an action, in all tabs. A call that the wallet already has stays valid, but no further call is sent. */
-export function dismiss(id: string): void {
+/** Removes the record of an action, in all tabs. No further call of it is sent. */
+export function forget(id: string): void {
   withStorage((storage) => storage.removeItem(keyPrefix + id))
   show(id, undefined)
 }
 
+/**
+ * Gives up on an action, so that the user can start it again. A call that the wallet already has may still be sent, so
+ * its record stays, and the page warns of it until it has a result.
+ */
+export function dismiss(id: string): void {
+  if (findTransaction(id)?.sent === undefined) forget(id)
+  else updateTransaction(id, { isDismissed: true })
+}
+
 /** Records a new action, in place of the results of earlier ones. Returns its id. */
 export function beginTransaction(action: Pick<Transaction, 'account' | 'action' | 'figure' | 'subject'>): string {
-  for (const earlier of transactions.value) if (!isOpen(earlier)) dismiss(earlier.id)
+  for (const earlier of transactions.value) if (!isOpen(earlier)) forget(earlier.id)
 
   const id = crypto.getRandomValues(new Uint32Array(2)).join('-')
   const progress = { stage: 'preparing', sent: undefined, doneCount: 0, hashes: [], error: '' } as const
-  save({ ...action, ...progress, id, startedAt: Date.now() })
+  save({ ...action, ...progress, isDismissed: false, id, startedAt: Date.now() })
   return id
 }
 
-/** Changes the record of an action. Does nothing if the user has dismissed it. */
+/** Changes the record of an action. Does nothing if it is forgotten. */
 export function updateTransaction(id: string, changes: Partial<Transaction>): void {
   const transaction = findTransaction(id)
   if (transaction !== undefined) save({ ...transaction, ...changes })
@@ -108,13 +119,16 @@ export function updateTransaction(id: string, changes: Partial<Transaction>): vo
 export function toFailed(transaction: Transaction, reason: string): Transaction {
   const { doneCount } = transaction
   const done = doneCount === 1 ? 'The first transaction is done' : `${doneCount} transactions are done`
-  const error =
-    doneCount === 0 ? reason : `${done}, but not the next. ${reason.replace(/ Nothing was (sent|changed)\.$/, '')}`
+  const error = doneCount === 0 ? reason : `${done}, but not the next. ${reason}`
   return { ...transaction, stage: 'failed', sent: undefined, error }
 }
 
+/** Like `toFailed`, for an action whose next call was never signed. */
+export const toUnsent = (transaction: Transaction, reason: string): Transaction =>
+  toFailed(transaction, transaction.doneCount === 0 ? `${reason} Nothing was sent.` : reason)
+
 /** Why an action ends if the tab that knew its next call is gone. */
-export const INTERRUPTED = 'You left the page too early, so start again. Nothing was sent.'
+export const INTERRUPTED = 'You left the page too early, so start again.'
 
 /** Returns undefined for a record that is missing or damaged. */
 function readStored(key: string): Transaction | undefined {
@@ -137,7 +151,7 @@ function dismissSeenSuccesses(): void {
 
   for (const event of ['hashchange', 'pagehide']) {
     addEventListener(event, () => {
-      for (const { id } of seen) dismiss(id)
+      for (const { id } of seen) forget(id)
     })
   }
 }
@@ -150,7 +164,7 @@ export function loadTransactions(chainId: number, registry: string): void {
 
   for (const stored of keys.filter((key) => key.startsWith(keyPrefix)).flatMap((key) => readStored(key) ?? [])) {
     // This is not saved: if another tab is still sending the action, its next write corrects it.
-    show(stored.id, isOpen(stored) && stored.sent === undefined ? toFailed(stored, INTERRUPTED) : stored)
+    show(stored.id, isOpen(stored) && stored.sent === undefined ? toUnsent(stored, INTERRUPTED) : stored)
   }
 
   addEventListener('storage', ({ key }) => {
@@ -160,8 +174,9 @@ export function loadTransactions(chainId: number, registry: string): void {
     const stored = readStored(key)
     const own = sendingIds.has(id) ? findTransaction(id) : undefined
     // Another tab takes an action for interrupted when one of its calls is done. The sending tab knows better.
-    if (stored !== undefined && own !== undefined) persist(own)
-    else show(id, stored)
+    if (stored === undefined || own === undefined) show(id, stored)
+    else if (stored.isDismissed && !own.isDismissed) dismiss(id)
+    else persist(own)
   })
   dismissSeenSuccesses()
 }

@@ -18,7 +18,8 @@ export const WALLET_ERROR = {
   internal: -32_603,
 } as const
 
-export const DECLINED_MESSAGE = 'You declined in your wallet. Nothing was sent.'
+export const DECLINED_CAUSE = 'You declined in your wallet.'
+export const DECLINED_MESSAGE = `${DECLINED_CAUSE} Nothing was sent.`
 
 const MESSAGES = new Map<unknown, string>([
   [
@@ -87,7 +88,7 @@ export function findReason(error: unknown, wrappers = MAX_WRAPPERS): RpcError {
 }
 
 /** Returns the error as a wallet has thrown it, without the wrapping of ethers. Undefined if it may be a node's. */
-function findWalletError(thrown: unknown): unknown {
+export function findWalletError(thrown: unknown): unknown {
   if (thrown instanceof ChainError) return undefined
   // Hardhat's provider passes a node's code on without wrapping it.
   if (Object(thrown).name === 'ProviderError' && Number(getErrorCode(thrown)) < 0) return undefined

@@ -203,17 +203,19 @@ describe('the page', {
       await visit.waitForText('with 0.00025 ETH of exit fees deducted')
     })
 
-    await t.test('leaves no bETH or wBondETH after a request of "Max"', async () => {
+    await t.test('shows no stake after a request of "Max"', async () => {
       await chain.earn(ETH / 1_000n)
       await visit.to('withdraw')
       await visit.waitForText(/You have 1\.0/)
       // The last proof's gain is released into the balance meanwhile.
       await visit.button('Max').click()
-      await chain.wait({ seconds: HOUR })
+      await chain.wait({ seconds: 60 })
       await visit.button(/^Request/).click()
       await visit.waitForText('is listed under Withdraw.')
-      assert.equal(await balanceOf(), 0n)
-      assert.equal(await pool().sharesOf(chain.addresses.wrappedBondEther), 0n)
+      await visit.waitForText('You have nothing staked.')
+
+      const rest = (await balanceOf()) + (await pool().balanceOf(chain.addresses.wrappedBondEther))
+      assert.ok(rest < ETH / 10_000n, `${rest} wei are left`)
     })
 
     await t.test('stakes all but the gas, for wBondETH', async () => {

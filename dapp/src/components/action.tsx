@@ -44,7 +44,11 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
   const findOpen = () =>
     transactions.value.find(
       (other) =>
-        isOpen(other) && other.action === name && other.subject === subject && other.account === wallet?.account,
+        isOpen(other) &&
+        !other.isDismissed &&
+        other.action === name &&
+        other.subject === subject &&
+        other.account === wallet?.account,
     )
 
   const submit = async () => {

@@ -4,6 +4,7 @@ import type { Network } from '#client/network.ts'
 import { END_DATE_NOTICE, type Notice } from '#client/notices.ts'
 import { computeLossCover, convertToAssets, type Overview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
+import { isStake } from '../dust.ts'
 import { formatAmount, formatPercent } from '../format.ts'
 import { stakeValue, store } from '../state.ts'
 import { ClusterIllustration } from './cluster-diagram.tsx'
@@ -18,8 +19,6 @@ const DAY = 86_400
  * uneven gaps between balance proofs would show a steady 2.44% as anything from 2.09 to 2.84%.
  */
 const APR_DAYS = 30
-/** Wei of bETH that are too few to show. Rounding leaves them behind when a whole balance is wrapped. */
-const DUST = 10n ** 12n
 
 const STEPS: readonly Notice[] = [
   ['1. You stake ETH', 'You get bETH, whose balance grows with the rewards. You can transfer it at any time.'],
@@ -86,7 +85,7 @@ function Headline() {
   const overview = store.overview.value
   const account = store.account.value
 
-  if (overview === undefined || account === undefined || stakeValue.value === 0n) {
+  if (overview === undefined || account === undefined || !isStake(stakeValue.value)) {
     return (
       <section class="headline">
         <h1>
@@ -101,15 +100,15 @@ function Headline() {
   }
 
   const unwrapped = convertToAssets(overview, account.shares)
+  const holdings = [
+    ...(isStake(unwrapped) ? [`${formatAmount(unwrapped)} bETH`] : []),
+    ...(isStake(convertToAssets(overview, account.wrapped)) ? [`${formatAmount(account.wrapped)} wBondETH`] : []),
+  ]
   return (
     <section class="headline">
       <h1>Your stake</h1>
       <LiveBalance />
-      <p>
-        held as {unwrapped >= DUST && `${formatAmount(unwrapped)} bETH`}
-        {unwrapped >= DUST && account.wrapped > 0n && ' and '}
-        {account.wrapped > 0n && `${formatAmount(account.wrapped)} wBondETH`}
-      </p>
+      {holdings.length > 0 && <p>held as {holdings.join(' and ')}</p>}
     </section>
   )
 }

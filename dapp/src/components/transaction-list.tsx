@@ -3,7 +3,7 @@ import { useEffect } from 'preact/hooks'
 import { ACTIONS } from '../actions.ts'
 import { shortenAddress } from '../format.ts'
 import { needsWallet, readsPublicNode } from '../state.ts'
-import { dismiss, isOpen, type Stage, type Transaction, transactions } from '../transactions.ts'
+import { dismiss, forget, isOpen, type Stage, type Transaction, transactions } from '../transactions.ts'
 import { connection, UNLOCK_HINT } from '../wallet.ts'
 import { TransactionLink } from './links.tsx'
 
@@ -85,11 +85,34 @@ function TransactionItem({ transaction }: { readonly transaction: Transaction })
   )
 }
 
+/** Warns of the calls that the user has dismissed, and that may still be sent. */
+function DismissedWarning({ dismissed }: { readonly dismissed: readonly Transaction[] }) {
+  const titles = new Set(dismissed.map(({ action, figure }) => ACTIONS[action].title(figure)))
+
+  const forgetAll = () => {
+    for (const { id } of dismissed) forget(id)
+  }
+
+  return (
+    <li class="dismissed">
+      <p class="error">
+        {`${[...titles].join(', ')}: this stays valid in your wallet, and may still be sent. Reject or cancel it there before you try again, or it can happen twice.`}
+      </p>
+      <button type="button" class="quiet" onClick={forgetAll}>
+        My wallet no longer has it
+      </button>
+    </li>
+  )
+}
+
 /** Shows the stage of each of the user's actions, on every screen and however far the page is scrolled. */
 export function TransactionList() {
+  const dismissed = transactions.value.filter(({ isDismissed }) => isDismissed)
+  const shown = transactions.value.filter(({ isDismissed }) => !isDismissed)
   return (
     <ul class="transactions" aria-label="Your transactions" aria-live="polite">
-      {transactions.value.map((transaction) => (
+      {dismissed.length > 0 && <DismissedWarning dismissed={dismissed} />}
+      {shown.map((transaction) => (
         <TransactionItem key={transaction.id} transaction={transaction} />
       ))}
     </ul>

@@ -5,6 +5,7 @@ import type { Network } from '#client/network.ts'
 import type { Notice } from '#client/notices.ts'
 import { convertToAssets, type Overview } from '#client/queries.ts'
 import { ROUNDING_TOLERANCE } from '#common/amounts.ts'
+import { dropGrantedApproval } from '../call-checks.ts'
 import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
 import { Choice } from '../components/choice.tsx'
@@ -45,12 +46,11 @@ function getPreviewRows(overview: Overview, amount: bigint, direction: Direction
   ]
 }
 
-/** Builds one call with a permit if the wallet signs one, and otherwise the approval and the deposit. */
+/** Builds the deposit. Without an allowance, it comes with a permit if the wallet signs one, or else after an approval. */
 async function buildWrapCalls(network: Network, wallet: Connection, amount: bigint): Promise<readonly Call[]> {
-  const permit = await requestWrapPermit(network, wallet, amount)
-  return permit === undefined
-    ? wrap(network, amount, wallet.account)
-    : [wrapWithPermit(network, amount, wallet.account, permit)]
+  const calls = await dropGrantedApproval(network, wallet.account, wrap(network, amount, wallet.account))
+  const permit = calls.length > 1 ? await requestWrapPermit(network, wallet, amount) : undefined
+  return permit === undefined ? calls : [wrapWithPermit(network, amount, wallet.account, permit)]
 }
 
 /** Converts between bETH and wBondETH. */

@@ -49,9 +49,18 @@ function parsePrompt(request: string, params: readonly unknown[]): Prompt {
   const { to, data, value = 0 } = Object(params[0])
   const method = getFunctionName(data)
   const words = splitWords(`0x${data.slice(10)}`).slice(0, STABLE_WORDS[method])
-  const args = method === 'depositWithPermit' ? words.with(0, roundUp(words[0] ?? 0n)) : words
+  const isWrapping = method === 'depositWithPermit' || (method === 'deposit' && words.length > 0)
+  const args = isWrapping ? words.with(0, roundUp(words[0] ?? 0n)) : words
   return { to, method, args: args.join(), value: BigInt(value) }
 }
+
+const isApproval = ({ method }: Pick<Prompt, 'method'>): boolean => /approve|permit/.test(method)
+
+/** Returns the prompts of an action for an account that has the allowance. */
+const dropApproval = (prompts: readonly Prompt[]): Prompt[] =>
+  prompts
+    .filter((prompt) => !isApproval(prompt))
+    .map((prompt) => (prompt.method === 'depositWithPermit' ? { ...prompt, method: 'deposit' } : prompt))
 
 /** Declares a test for each of these actions, with a subtest for each selected lie. The lying node is the only one. */
 export function testPage(isSelected: (lie: Lie) => boolean, actions: readonly ActionName[] = ACTION_NAMES): void {
@@ -151,10 +160,12 @@ export function testPage(isSelected: (lie: Lie) => boolean, actions: readonly Ac
             const { prompts, label } = await run([lie])
             if (prompts.length > 0) prompted++
 
-            const expected = [...honest.prompts]
+            // A false allowance makes the page skip an approval or a permit, which costs at most a failed call's gas.
+            const skipsApproval = !prompts.some(isApproval) && honest.prompts.some(isApproval)
+            const expected = skipsApproval ? dropApproval(honest.prompts) : [...honest.prompts]
 
             for (const { to, method, args, value } of prompts) {
-              const isStep = EXCEPTIONS.steps.includes(name) && value === 0n && !/approve|permit/.test(method)
+              const isStep = EXCEPTIONS.steps.includes(name) && value === 0n && !isApproval({ method })
               if (
                 isStep &&
                 Object.values(chain.addresses).some((address) => address.toLowerCase() === to.toLowerCase())

@@ -1,0 +1,51 @@
+// What the page checks about a call before it asks the wallet to sign it.
+import { dataSlice, MaxUint256 } from 'ethers'
+import type { Call } from '#client/actions.ts'
+import { getInterface, splitWords } from '#client/contracts.ts'
+import { getLatestView, type Network } from '#client/network.ts'
+import { formatShortfall } from '#common/amounts.ts'
+
+const TOKENS = ['stakingPool', 'cdt'] as const
+/** The contracts whose methods take an amount. The largest number means "everything" or "no limit" there. */
+const AMOUNT_TAKERS = [...TOKENS, 'wrappedBondEther', 'withdrawalQueue', 'cdtStaking'] as const
+
+const isCallOf = ({ to }: Call, address: string): boolean => to.toLowerCase() === address.toLowerCase()
+
+/** @throws Error if a call's amount is open, so that it could move more than the screen has shown. */
+export function assertExactAmount({ addresses }: Pick<Network, 'addresses'>, call: Call): void {
+  const takesAmount = AMOUNT_TAKERS.some((name) => isCallOf(call, addresses[name]))
+  if (takesAmount && splitWords(dataSlice(call.data, 4)).includes(MaxUint256))
+    throw new Error('This page does not sign an unlimited amount.')
+}
+
+/**
+ * A wallet would report a lack of gas as its node's error, which does not prove that nothing was sent.
+ * @throws Error if an account cannot pay a call's value and its gas limit at the current gas price.
+ */
+export async function assertAffordable({ provider }: Network, account: string, call: Call, gasLimit: bigint) {
+  const [balance, { gasPrice }] = await Promise.all([provider.getBalance(account), provider.getFeeData()])
+  const cost = call.value + gasLimit * (gasPrice ?? 0n)
+  if (balance >= cost) return
+
+  const [held, needed] = formatShortfall(balance, cost)
+  throw new Error(`Your account does not have enough ETH for the network fee: it has ${held}, and needs ${needed}.`)
+}
+
+/** Returns the calls without the first one if that is an approval which the account's allowance already covers. */
+export async function dropGrantedApproval(
+  network: Network,
+  account: string,
+  calls: readonly Call[],
+): Promise<readonly Call[]> {
+  const [first, ...rest] = calls
+  const token = first && TOKENS.find((name) => isCallOf(first, network.addresses[name]))
+  const parsed = first && token && getInterface(token).parseTransaction({ data: first.data })
+  if (token === undefined || parsed?.name !== 'approve') return calls
+
+  const [spender, amount] = parsed.args
+  const { read } = await getLatestView(network)
+  const allowance = await (token === 'cdt'
+    ? read('cdt', 'allowance', account, spender)
+    : read('stakingPool', 'allowance', account, spender))
+  return allowance >= amount ? rest : calls
+}
