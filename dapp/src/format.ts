@@ -32,18 +32,24 @@ export function formatFixed(wei: bigint, digits = 6): string {
 export const formatPercent = (part: number): string => `${(part * 100).toFixed(2)}%`.replace('-', '−')
 
 const DAYS = new Intl.DateTimeFormat('en', { dateStyle: 'medium' })
-const TIMES = new Intl.DateTimeFormat('en', {
+const TIME_PARTS = {
   month: 'short',
   day: 'numeric',
   hour: '2-digit',
   minute: '2-digit',
   hourCycle: 'h23',
-})
+} as const
+const TIMES = new Intl.DateTimeFormat('en', TIME_PARTS)
 
 /** "Dec 24, 2026" */
 export const formatDate = (seconds: number): string => DAYS.format(seconds * 1_000)
 /** "Dec 24, 09:30" */
 export const formatDateTime = (seconds: number): string => TIMES.format(seconds * 1_000)
+
+const FULL_TIMES = new Intl.DateTimeFormat('en', { ...TIME_PARTS, year: 'numeric' })
+
+/** "Dec 24, 2026, 09:30" */
+export const formatFullTime = (seconds: number): string => FULL_TIMES.format(seconds * 1_000)
 
 const SHORT_DAYS = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric' })
 

@@ -1,4 +1,5 @@
 import { useSignal } from '@preact/signals'
+import type { ProducerRecord } from '#client/network-state.ts'
 import {
   getLookbackStart,
   getPaidTerms,
@@ -7,10 +8,11 @@ import {
   type PaidTerm,
   type Penalty,
 } from '#client/producers.ts'
+import { orWithoutLogs } from './old-logs.ts'
 import { useChainRead } from './state.ts'
 
-/** Seconds between two reads of the logs. */
-const READ_INTERVAL = 300
+/** Seconds between two reads of a producer's logs, and of its seats, for which the node has to examine every pool. */
+export const READ_INTERVAL = 300
 /** The size of a `TermBegun` log with 16 members in JSON-RPC. Each pool emits one per term. */
 const BYTES_PER_TERM = 1_800
 /**
@@ -53,7 +55,7 @@ export function useTermHistory(producerId: number): TermHistory | null | undefin
       const fromBlock = getLookbackStart(network, view, lengths)
 
       const terms =
-        lengths === 0 ? [] : await getPaidTerms(network, view, overview, producerId, fromBlock).catch(() => null)
+        lengths === 0 ? [] : await orWithoutLogs(getPaidTerms(network, view, overview, producerId, fromBlock), null)
       const nextLengths = lengths + Math.max(MIN_TERM_LENGTHS - lengths, affordable, 1)
       return {
         terms,
@@ -65,7 +67,7 @@ export function useTermHistory(producerId: number): TermHistory | null | undefin
       }
     },
     READ_INTERVAL,
-    requestedLengths,
+    requestedLengths.value,
   )
   if (found === undefined) return undefined
   if (found.terms === null) return null
@@ -80,6 +82,9 @@ export function useTermHistory(producerId: number): TermHistory | null | undefin
   return { terms, earlier: isComplete ? undefined : { searchedSeconds, bytes, isLoading, load } }
 }
 
-/** Reads a producer's penalties. Undefined until they are read, and if the node has no old logs. */
-export const usePenalties = (producerId: number): readonly Penalty[] | undefined =>
-  useChainRead((...args) => getPenalties(...args, producerId).catch(() => undefined), READ_INTERVAL)
+/**
+ * Reads a producer's penalties, and again as soon as its record shows a new one. Undefined until they are read, and if
+ * the node has no old logs.
+ */
+export const usePenalties = ({ id, penalties }: ProducerRecord): readonly Penalty[] | undefined =>
+  useChainRead((...args) => orWithoutLogs(getPenalties(...args, id), undefined), READ_INTERVAL, penalties)

@@ -1,6 +1,6 @@
-import { batch, computed, type ReadonlySignal, signal, useSignal, useSignalEffect } from '@preact/signals'
+import { batch, computed, signal, useSignal, useSignalEffect } from '@preact/signals'
 import type { AbstractProvider } from 'ethers'
-import { useRef } from 'preact/hooks'
+import { useEffect, useRef } from 'preact/hooks'
 import type { Addresses } from '#client/contracts.ts'
 import { ClientError } from '#client/errors.ts'
 import { getPriceHistory, type PricePoint } from '#client/history.ts'
@@ -8,9 +8,18 @@ import { type BlockView, getLatestView, type Network, openNetwork } from '#clien
 import { computeStakeValue, getOverview, getPosition, type Overview, type Position } from '#client/queries.ts'
 import { explainError } from '#client/refusals.ts'
 import { isLocalChain } from '#common/local-chain.ts'
-import { JsonRpc } from '#rpc/json-rpc.ts'
+import { JsonRpc, TIMEOUT_MS } from '#rpc/json-rpc.ts'
 import { NodeProvider } from '#rpc/provider.ts'
 import { withReadRetries } from '#rpc/retry.ts'
+import {
+  expiredBlockTime,
+  findReading,
+  getElapsed,
+  getMoment,
+  LIFETIME_MS,
+  readError,
+  setReading,
+} from './freshness.ts'
 import { loadTransactions } from './transactions.ts'
 import { connection, getWalletNode, reconnect } from './wallet.ts'
 
@@ -46,8 +55,6 @@ export const store = {
   history: signal<readonly PricePoint[]>([]),
   /** Undefined while the page reads the public node. Reads take the address from here, so that node never learns it. */
   account: signal<Account | undefined>(undefined),
-  /** Why the last refresh failed. Meanwhile the page shows old figures, or none. */
-  error: signal<string | undefined>(undefined),
   /** Relative growth of the share price per second. It is 0 until two blocks were read. */
   growth: signal(0),
 }
@@ -118,16 +125,34 @@ provider.subscribe(() =>
     store.view.value = undefined
     store.history.value = []
     store.account.value = undefined
-    store.error.value = undefined
+    setReading(store, undefined)
     store.growth.value = 0
   }),
 )
 
-/** `performance.now()` when `store.overview` was last set. */
+/** `performance.now()` when the node last confirmed `store.overview`. */
 let refreshedAt = 0
+/** When the page first saw the block of `store.overview`. */
+let blockSeenAt = getMoment()
 
 /** Returns the chain's time in seconds: the timestamp of the last block, plus the time since it was read. */
 export const getChainTime = (): number => (store.overview.value?.time ?? 0) + (performance.now() - refreshedAt) / 1_000
+
+/** Returns by which fraction the share price has probably grown since the last block. It is 0 if that has expired. */
+export function estimateRecentGrowth(): number {
+  if (expiredBlockTime.value !== undefined) return 0
+  return (store.growth.value * Math.min(getElapsed(blockSeenAt), LIFETIME_MS)) / 1_000
+}
+
+/** Records that the node has answered with this head. Call it before `store.overview` changes. */
+function noteHead({ chainId }: Network, blockTime: number): void {
+  if (blockTime > (store.overview.value?.time ?? 0)) blockSeenAt = getMoment()
+  refreshedAt = performance.now()
+
+  // A local chain may be idle, and its time is arbitrary. Anywhere else, only a new block renews the figures.
+  const isRealTime = !isLocalChain(chainId)
+  setReading(store, { blockTime, waitingSince: isRealTime ? blockSeenAt : getMoment(), isRealTime })
+}
 
 function updateGrowth(before: Overview | undefined, after: Overview): void {
   if (before === undefined || after.time <= before.time) return
@@ -152,7 +177,7 @@ function explainReadError(error: unknown): string {
   return explainError(mayQuotePublicNode ? new ClientError('NO_ANSWER', {}) : error)
 }
 
-/** Updates `store` from the latest block. Never rejects: a failure goes to `store.error`. */
+/** Updates `store` from the latest block. Never rejects: a failure goes to `readError`. */
 export async function refresh(): Promise<void> {
   const refreshId = ++lastStartedRefresh
   let source: AbstractProvider | undefined
@@ -166,7 +191,7 @@ export async function refresh(): Promise<void> {
     source = provider.value
     if (source === undefined) {
       // Without a node only the settings can have failed, and they have loaded now.
-      store.error.value = undefined
+      setReading(store, undefined)
       return
     }
 
@@ -177,6 +202,10 @@ export async function refresh(): Promise<void> {
 
     const network = store.network.value
     const view = await getLatestView(network)
+    // Polls are more frequent than blocks, and the same block has the same figures.
+    const isKnown = view.block.hash === store.view.value?.block.hash && readError.value === undefined
+    if (isPublic && isKnown && source === provider.value) return noteHead(network, view.block.timestamp)
+
     const address = connection.value?.account
     const [overview, account] = await Promise.all([
       getOverview(network, view),
@@ -190,64 +219,109 @@ export async function refresh(): Promise<void> {
     lastAppliedRefresh = refreshId
     batch(() => {
       updateGrowth(store.overview.value, overview)
-      refreshedAt = performance.now()
+      noteHead(network, overview.time)
       store.overview.value = overview
       store.view.value = view
       store.history.value = history
       store.account.value = account
     })
-    store.error.value = undefined
   } catch (error) {
-    if (source === provider.value) store.error.value = explainReadError(error)
+    if (source !== provider.value || refreshId < lastAppliedRefresh) return
+    setReading(store, {
+      blockTime: store.overview.value?.time,
+      waitingSince: blockSeenAt,
+      error: explainReadError(error),
+    })
   }
 }
 
 type ChainRead<T> = (network: Network, view: BlockView, overview: Overview) => Promise<T>
 
-/** The state of a read's runs on one node. `notBefore` is a chain time in seconds. */
-type Runs = { readonly network: Network; isRunning: boolean; isOutdated: boolean; notBefore: number; input: unknown }
+/** The state of a read's runs on one node. Times are chain times in seconds. */
+type Runs = {
+  readonly network: Network
+  isRunning: boolean
+  isOutdated: boolean
+  notBefore: number
+  /** The time of the block from which the latest result is. */
+  resultTime: number | undefined
+  input: unknown
+  condition: string
+}
+
+const NO_RUNS = {
+  isRunning: false,
+  isOutdated: false,
+  notBefore: 0,
+  resultTime: undefined,
+  input: undefined,
+  condition: '',
+}
+
+/** Returns a text that changes with each event that a warning reports, so that no figure lags behind its warning. */
+const describeCondition = ({ lastProvenSnapshotId, hasUnprovenSlashing, isWoundDown }: Overview): string =>
+  [lastProvenSnapshotId, hasUnprovenSlashing, isWoundDown].join()
 
 /**
  * Runs `read` after each refresh while the component is mounted, and returns its latest result. Runs on one node never
- * overlap: strangers can make a read last longer than a refresh, and its runs would then pile up on the node.
- * @param minInterval Minimum seconds of chain time between two runs, for expensive reads.
- * @param input A change of this signal starts a run without waiting for `minInterval`.
+ * overlap: strangers can make a read last longer than a refresh, and its runs would then pile up on the node. If a run
+ * fails or is late, the page says how old the result is.
+ * @param minInterval Minimum seconds of chain time between two runs, for expensive reads. A balance proof, a slashing
+ *   and a wind-down cut it short.
+ * @param input A change of this value starts a run without waiting for `minInterval`.
  * @returns Undefined until the first run on the present node has finished.
  */
-export function useChainRead<T>(read: ChainRead<T>, minInterval = 0, input?: ReadonlySignal<unknown>): T | undefined {
+export function useChainRead<T>(read: ChainRead<T>, minInterval = 0, input?: unknown): T | undefined {
   const result = useSignal<{ readonly network: Network; readonly value: T } | undefined>(undefined)
   const reruns = useSignal(0)
+  const latestInput = useSignal(input)
   const latestRuns = useRef<Runs | undefined>(undefined)
+
+  const replaceRuns = (runs?: Runs) => {
+    if (latestRuns.current !== undefined) setReading(latestRuns.current, undefined)
+    latestRuns.current = runs
+  }
+
+  useEffect(() => {
+    latestInput.value = input
+  }, [input])
+  useEffect(() => () => replaceRuns(), [])
   useSignalEffect(() => {
     const network = store.network.value
     const view = store.view.value
     const overview = store.overview.value
     const rerunCount = reruns.value
-    const inputValue = input?.value
-    if (network === undefined || view === undefined || overview === undefined) return
-
+    const inputValue = latestInput.value
     // The wallet's node does not wait for a run on the public node, which could hold its answers back.
-    if (latestRuns.current?.network !== network)
-      latestRuns.current = { network, isRunning: false, isOutdated: false, notBefore: 0, input: inputValue }
+    if (latestRuns.current?.network !== network) replaceRuns(network && { ...NO_RUNS, network })
 
     const runs = latestRuns.current
-    if (minInterval > 0 && overview.time < runs.notBefore && inputValue === runs.input) return
+    if (runs === undefined || view === undefined || overview === undefined) return
+
+    const condition = describeCondition(overview)
+    const isUnchanged = inputValue === runs.input && condition === runs.condition
+    if (minInterval > 0 && overview.time < runs.notBefore && isUnchanged) return
     runs.isOutdated = runs.isRunning
     if (runs.isRunning) return
-    runs.isRunning = true
-    runs.input = inputValue
-    runs.notBefore = overview.time + minInterval
-    read(network, view, overview)
+    Object.assign(runs, { isRunning: true, input: inputValue, condition, notBefore: overview.time + minInterval })
+
+    const waiting = findReading(runs) ?? { blockTime: runs.resultTime, waitingSince: getMoment() }
+    const isWanted = () => runs === latestRuns.current
+    setReading(runs, waiting)
+    read(runs.network, view, overview)
       .then((value) => {
-        if (network === store.network.value) result.value = { network, value }
+        if (!isWanted()) return
+        runs.resultTime = overview.time
+        result.value = { network: runs.network, value }
+        setReading(runs, undefined)
       })
       .catch((error: unknown) => {
         runs.notBefore = 0
-        if (network === store.network.value) store.error.value = explainReadError(error)
+        if (isWanted()) setReading(runs, { ...waiting, error: explainReadError(error) })
       })
       .finally(() => {
         runs.isRunning = false
-        if (runs.isOutdated && runs === latestRuns.current) reruns.value = rerunCount + 1
+        if (runs.isOutdated && isWanted()) reruns.value = rerunCount + 1
       })
   })
   return result.value?.network === store.network.value ? result.value?.value : undefined
@@ -257,7 +331,7 @@ export function useChainRead<T>(read: ChainRead<T>, minInterval = 0, input?: Rea
 async function loadSettings(): Promise<Settings> {
   if (store.settings.value !== undefined) return store.settings.value
 
-  const response = await fetch('./network.json')
+  const response = await fetch('./network.json', { signal: AbortSignal.timeout(TIMEOUT_MS) })
   if (!response.ok) throw new ClientError('NO_ANSWER', {})
 
   const settings = (await response.json()) as Settings

@@ -4,7 +4,7 @@ import { getLogsPaged } from '#rpc/logs.ts'
 import { ignoreIndexingError } from '#rpc/receipt.ts'
 import { getInterface } from './contracts.ts'
 import { ClientError } from './errors.ts'
-import { decodeEvent, getEventTopic } from './events.ts'
+import { createMissingLogsError, decodeEvent, getEventTopic } from './events.ts'
 import { type BlockView, type Network, readEach } from './network.ts'
 import { getPackedRange, type PackedPool } from './pool-lifecycle.ts'
 import type { Overview } from './queries.ts'
@@ -169,7 +169,7 @@ const coversAllPools = (calls: readonly ProofCall[], lastPoolId: number): boolea
 
 /**
  * Reads the events of the last completed balance proof, but none of its pools yet. Returns undefined before the first one.
- * @throws ClientError NO_ANSWER if the node does not return the proof's events.
+ * @throws ChainError HISTORY_PRUNED if the node does not return the proof's events.
  */
 export async function openLastBalanceProof(
   network: Network,
@@ -193,8 +193,7 @@ export async function openLastBalanceProof(
   })
   const completion = logs.find(({ topics }) => topics[0] === completedTopic)
   const calls = logs.filter(({ topics }) => topics[0] === provenTopic).map(toProofCall)
-  if (completion === undefined || !coversAllPools(calls, Number(lastPoolId)))
-    throw new ClientError('NO_ANSWER', { snapshotId: lastProvenSnapshotId })
+  if (completion === undefined || !coversAllPools(calls, Number(lastPoolId))) throw createMissingLogsError()
 
   return {
     time: Number(timestamp),

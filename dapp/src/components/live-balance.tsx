@@ -1,6 +1,7 @@
+import { effect } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { formatFixed } from '../format.ts'
-import { getChainTime, stakeValue, store } from '../state.ts'
+import { estimateRecentGrowth, stakeValue } from '../state.ts'
 
 const DIGITS = 9
 /** Number of large digits after the point. */
@@ -10,10 +11,8 @@ const PRECISION = 1_000_000_000_000
 
 /** Returns the balance, extrapolated from the last block at the recent growth rate. */
 function extrapolateBalance(): bigint {
-  const seconds = Math.max(0, getChainTime() - (store.overview.value?.time ?? 0))
   return (
-    stakeValue.value +
-    (stakeValue.value * BigInt(Math.round(seconds * store.growth.value * PRECISION))) / BigInt(PRECISION)
+    stakeValue.value + (stakeValue.value * BigInt(Math.round(estimateRecentGrowth() * PRECISION))) / BigInt(PRECISION)
   )
 }
 
@@ -29,11 +28,9 @@ export function LiveBalance() {
       if (small.current) small.current.textContent = text.slice(cut)
     }
 
-    update()
-
     const prefersReducedMotion = matchMedia('(prefers-reduced-motion: reduce)').matches
     const timer = setInterval(update, prefersReducedMotion ? 10_000 : 100)
-    const unsubscribe = stakeValue.subscribe(update)
+    const unsubscribe = effect(update)
 
     return () => {
       clearInterval(timer)

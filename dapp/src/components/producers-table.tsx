@@ -2,6 +2,7 @@ import { type BondedProducer, getProducers } from '#client/pool-lifecycle.ts'
 import { type DrawObstacle, findDrawObstacle, findProducersOf } from '#client/producers.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
+import { orWithoutLogs } from '../old-logs.ts'
 import { parseSearchedNumber } from '../search.ts'
 import { store, useChainRead } from '../state.ts'
 import { ProducerLink } from './links.tsx'
@@ -58,7 +59,7 @@ function useSearch(allIds: readonly number[]): readonly number[] | string {
     const address = getSearchedAddress()
     if (address === undefined) return undefined
 
-    const producers = await findProducersOf(network, view, overview, address).catch(() => undefined)
+    const producers = await orWithoutLogs(findProducersOf(network, view, overview, address), undefined)
     return { address, ids: producers?.map(({ id }) => id) ?? NO_LOGS_MESSAGE }
   })
   const address = getSearchedAddress()

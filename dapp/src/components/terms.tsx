@@ -2,8 +2,16 @@ import type { Pool, ProducerRecord } from '#client/network-state.ts'
 import { type DrawObstacle, findDrawObstacle, type PaidTerm, type Penalty } from '#client/producers.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import { formatDate, formatDateTime, formatFixed, formatMegabytes, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
-import type { TermHistory } from '../producer-history.ts'
+import {
+  formatDate,
+  formatDateTime,
+  formatFixed,
+  formatFullTime,
+  formatMegabytes,
+  formatPercent,
+  NO_LOGS_MESSAGE,
+} from '../format.ts'
+import { READ_INTERVAL, type TermHistory } from '../producer-history.ts'
 import { store } from '../state.ts'
 import { describeTerm } from '../terms.ts'
 import { Fact } from './fact.tsx'
@@ -95,6 +103,7 @@ export function PaidTerms({ history }: { readonly history: TermHistory | null | 
         </p>
       )}
       {earlier !== undefined && <EarlierTerms {...earlier} />}
+      <p class="note">Seats and paid terms can be up to {formatRoughDuration(READ_INTERVAL)} old.</p>
     </>
   )
 }
@@ -120,7 +129,7 @@ function EarlierTerms({ searchedSeconds, bytes, isLoading, load }: NonNullable<T
 function PaidTermsTable({ terms }: { readonly terms: readonly PaidTerm[] }) {
   return (
     <table>
-      <caption>Recent paid terms</caption>
+      <caption>Recent paid terms, at today’s price</caption>
       <TableHead names={['Pool', 'Participation', 'Pay, ETH']} />
       <tbody>
         {terms.map(({ poolId, time, participation, ether }) => (
@@ -144,7 +153,7 @@ export function Penalties({ penalties }: { readonly penalties: readonly Penalty[
   if (penalties === undefined || penalties.length === 0) return null
   return (
     <table>
-      <caption>Penalties</caption>
+      <caption>Penalties, at today’s price</caption>
       <TableHead names={['Reason', 'ETH']} />
       <tbody>
         {penalties.map(({ time, reason, amount }) => (
@@ -152,7 +161,7 @@ export function Penalties({ penalties }: { readonly penalties: readonly Penalty[
             <td class="why">
               {reason}
               <br />
-              <span class="note">{formatDateTime(time)}</span>
+              <span class="note">{formatFullTime(time)}</span>
             </td>
             <td>{formatFixed(amount, 4)}</td>
           </tr>

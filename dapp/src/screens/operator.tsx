@@ -1,5 +1,4 @@
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
 import { describeCeremony, listProblems } from '#client/operator/answers.ts'
 import type { DutyName } from '#client/operator/duty-names.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
@@ -9,9 +8,7 @@ import { Hero } from '../components/hero.tsx'
 import { Answers, FindingCard } from '../components/operator-answers.tsx'
 import { TableHead } from '../components/table-head.tsx'
 import { formatCeremonyName, getOperatorFacts, getProducerFacts } from '../operator-facts.ts'
-
-/** Short, because a whole ceremony takes only seconds. */
-const REFRESH_MS = 1_000
+import { useOperatorStatus } from '../operator-status.ts'
 
 const DUTIES: Readonly<Record<DutyName, string>> = {
   attestations: 'Attestations',
@@ -146,44 +143,31 @@ export function OperatorPage() {
   )
 }
 
-/** Shows the status of the operator that serves this page. It polls only while the tab is visible. */
+/** Shows the status of the operator that serves this page. */
 function OperatorScreen() {
-  const status = useSignal<OperatorSummary | undefined>(undefined)
-  const failure = useSignal('')
-  useEffect(() => {
-    const read = async () => {
-      if (document.hidden) return
-
-      try {
-        status.value = (await (await fetch('./status')).json()) as OperatorSummary
-        failure.value = ''
-      } catch {
-        // Old answers, such as a yes to stopping, would mislead.
-        status.value = undefined
-        failure.value = 'This operator is not responding. It may have been stopped.'
-      }
-    }
-
-    void read()
-
-    const timer = setInterval(() => void read(), REFRESH_MS)
-    return () => clearInterval(timer)
-  }, [])
-
-  const summary = status.value
+  const status = useOperatorStatus()
+  // The details are removed with an old status, and come back as the user left them.
+  const showsDetails = useSignal(false)
+  const summary = status ?? undefined
   const problems = summary === undefined ? [] : listProblems(summary)
   const description = summary && getOperatorFacts(summary)
   return (
     <>
       <Hero title={description?.title ?? 'This operator'}>{description?.lead}</Hero>
       <p class="error" role="status">
-        {failure.value}
+        {status === null && 'This operator is not responding. It may have been stopped.'}
       </p>
       {summary !== undefined && (
         <>
           {problems.map(toCard)}
           <Answers summary={summary} />
-          <details class="operator-details">
+          <details
+            class="operator-details"
+            open={showsDetails.value}
+            onToggle={({ currentTarget }) => {
+              showsDetails.value = currentTarget.open
+            }}
+          >
             <summary>Duties, producers and this machine</summary>
             <div class="columns">
               <section class="card">

@@ -7,6 +7,7 @@ import { TransactionLink } from '../components/links.tsx'
 import { PublicNodeNotice } from '../components/public-node.tsx'
 import { formatAmount, formatCount, formatDateTime, formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
 import { readLastBalanceProof } from '../last-proof.ts'
+import { orWithoutLogs } from '../old-logs.ts'
 import { publicHistory, useChainRead } from '../state.ts'
 
 const TITLE = 'Proof of reserves'
@@ -129,7 +130,7 @@ function Explanation({ proof }: Pick<Report, 'proof'>) {
 export function ReservesScreen() {
   const report = useChainRead(async (network, view, overview) => {
     const fallback = publicHistory.value
-    const readProof = (source: Network) => readLastBalanceProof(source, view, overview).catch(() => NO_LOGS_MESSAGE)
+    const readProof = (source: Network) => orWithoutLogs(readLastBalanceProof(source, view, overview), NO_LOGS_MESSAGE)
     const ownProof = await readProof(network)
     const isPublic = ownProof === NO_LOGS_MESSAGE && fallback !== undefined
     const proof = isPublic ? await readProof(fallback) : ownProof

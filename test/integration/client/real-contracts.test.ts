@@ -252,7 +252,7 @@ describe('the client against the real contracts', () => {
     const { view, seen: overview } = await readState()
     const getLogs = network.provider.getLogs.bind(network.provider)
     t.mock.method(network.provider, 'getLogs', async (filter: Filter) => (await getLogs(filter)).slice(1))
-    await assert.rejects(openLastBalanceProof(network, view, overview), { code: 'NO_ANSWER' })
+    await assert.rejects(openLastBalanceProof(network, view, overview), { code: 'HISTORY_PRUNED' })
   })
 
   it('openLastBalanceProof ignores calldata that went to another contract', async () => {
