@@ -1,10 +1,11 @@
 import { type Interface, type Log, ZeroAddress } from 'ethers'
 import { ChainError } from '#rpc/errors.ts'
+import { findLogTime } from '#rpc/log-time.ts'
 import { getLogsPaged } from '#rpc/logs.ts'
 import { getInterface } from './contracts.ts'
 import { MAX_DEPLOYMENT_BLOCKS } from './creations.ts'
 import { decodeLog } from './decode.ts'
-import type { BlockView, Network } from './network.ts'
+import { type BlockView, getBlockTime, type Network } from './network.ts'
 import type { ContractName, Contracts, EventName, EventValues } from './typed-calls.ts'
 
 /** `DEAD` in BondEther.sol. */
@@ -57,6 +58,27 @@ export function getReceiptEvents<C extends ContractName, E extends EventName<C>>
   return receipt.logs
     .filter(({ address, topics }) => address.toLowerCase() === addresses[contract].toLowerCase() && topics[0] === topic)
     .map((log) => decodeEvent(contract, event, log))
+}
+
+/** By network, and then by block hash. */
+const blockTimes = new WeakMap<Network, Map<string, Promise<number>>>()
+
+/**
+ * Returns the timestamp of a log's block, in seconds since 1970. If the node has not sent it with the log, each block is
+ * read once.
+ * @throws Like `getBlockTime`.
+ */
+export async function getLogTime(network: Network, log: Log): Promise<number> {
+  const cache = blockTimes.get(network) ?? new Map<string, Promise<number>>()
+  blockTimes.set(network, cache)
+
+  const known = findLogTime(log) ?? cache.get(log.blockHash)
+  if (known !== undefined) return known
+
+  const time = getBlockTime(network, log.blockNumber)
+  cache.set(log.blockHash, time)
+  time.catch(() => cache.delete(log.blockHash))
+  return time
 }
 
 /** Creates the error for logs that contradict the contracts' state. */

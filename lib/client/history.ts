@@ -1,7 +1,7 @@
 import { dataSlice, getAddress, id, type Log, zeroPadValue } from 'ethers'
 import { compareLogs, getLogsPaged } from '#rpc/logs.ts'
-import { assertServesOldLogs, createMissingLogsError } from './events.ts'
-import { type BlockView, getBlockTime, type Network, readEach, toBoundedCount } from './network.ts'
+import { assertServesOldLogs, createMissingLogsError, getLogTime } from './events.ts'
+import { type BlockView, type Network, readEach, toBoundedCount } from './network.ts'
 import { computeExitFee, convertToAssets } from './queries.ts'
 
 const SECONDS_PER_DAY = 86_400
@@ -191,42 +191,47 @@ function dropWrapping(movements: readonly LoggedMovement[]): readonly LoggedMove
   return kept
 }
 
+/** Reads the shares behind an account's bETH and wBondETH together. */
+export async function getHeldShares({ read }: BlockView, account: string): Promise<bigint> {
+  const [shares, wrapped] = await Promise.all([
+    read('stakingPool', 'sharesOf', account),
+    read('wrappedBondEther', 'balanceOf', account),
+  ])
+  return shares + wrapped
+}
+
 /**
  * Reads all movements of an account's bETH and wBondETH from the logs, the oldest first.
+ * @param heldShares The result of `getHeldShares` at the view's block, if the caller has it.
  * @throws ChainError HISTORY_PRUNED if the node lacks old logs, or if they do not add up to the account's shares.
  */
 export async function getMovements(
   network: Network,
   view: BlockView,
   account: string,
+  heldShares?: bigint,
 ): Promise<readonly RecordedMovement[]> {
   const { provider, addresses, deploymentBlock } = network
   const accountTopic = zeroPadValue(account, 32)
   const address = [addresses.stakingPool, addresses.wrappedBondEther]
   const range = { from: deploymentBlock, to: view.block.number }
   const transferTopics = [TRANSFER_TOPIC, SHARES_TRANSFERRED_TOPIC]
-  const [sent, received, shares, wrapped] = await Promise.all([
+  const [sent, received, shares] = await Promise.all([
     getLogsPaged(provider, { address, topics: [transferTopics, accountTopic] }, range),
     getLogsPaged(provider, { address, topics: [[...transferTopics, DEPOSIT_TOPIC], null, accountTopic] }, range),
-    view.read('stakingPool', 'sharesOf', account),
-    view.read('wrappedBondEther', 'balanceOf', account),
+    heldShares ?? getHeldShares(view, account),
     assertServesOldLogs(network, view),
   ])
   const movements = [...decodeMovements(network, sent, -1n), ...decodeMovements(network, received, 1n)]
-  if (movements.reduce((sum, movement) => sum + movement.shares, 0n) !== shares + wrapped)
-    throw createMissingLogsError()
+  if (movements.reduce((sum, movement) => sum + movement.shares, 0n) !== shares) throw createMissingLogsError()
   movements.sort((a, b) => compareLogs(a.log, b.log))
 
   // Anybody can log a transfer of nothing from or to any account, even one that looks like its withdrawal request.
   const realMovements = dropWrapping(movements).filter((movement) => movement.shares !== 0n)
-  const blockTimes = new Map<number, Promise<number>>()
   return readEach(realMovements, async ({ log, ...movement }) => {
-    const time = blockTimes.get(log.blockNumber) ?? getBlockTime(network, log.blockNumber)
-    blockTimes.set(log.blockNumber, time)
-
     const [, from = '', to = ''] = log.topics
     const counterparty = getAddress(dataSlice(to.toLowerCase() === accountTopic ? from : to, 12))
-    return { time: await time, ...movement, transactionHash: log.transactionHash, counterparty }
+    return { time: await getLogTime(network, log), ...movement, transactionHash: log.transactionHash, counterparty }
   })
 }
 

@@ -7,7 +7,8 @@ import { formatEther } from 'ethers'
 import { ETH } from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
-import { downloadTaxFile } from '#test/support/browser/tax-file.ts'
+import { REFRESH } from '#test/support/browser/screens.ts'
+import { downloadTaxFile, sumResult } from '#test/support/browser/tax-file.ts'
 import { openVisit, type Visit } from '#test/support/browser/visit.ts'
 import { bookLargeLoss, windDown } from '#test/support/network/bad-days.ts'
 import { SMALL } from '#test/support/network/network.ts'
@@ -38,16 +39,17 @@ describe('an account’s history', {
   })
 
   /** Returns the ETH that Alice has earned according to the page, and the rows of her file. */
-  async function readRewards() {
+  async function readRewards(address = alice.address) {
     const tab = await visit.tab()
-    await tab.to(`rewards/${alice.address}`)
+    await tab.to(`rewards/${address}`)
     await tab.waitForText('has earned')
 
     const headline = (await tab.page.locator('.growing').textContent()) ?? ''
     const earned = Number.parseFloat(headline.replace('−', '-'))
     const rows = await downloadTaxFile(tab.page)
+    const table = await tab.page.locator('tbody tr').allTextContents()
     await tab.page.close()
-    return { earned, rows }
+    return { earned, rows, table }
   }
 
   it('keeps its rows after a wind-down', async () => {
@@ -59,6 +61,50 @@ describe('an account’s history', {
     await windDown(chain)
 
     assert.deepEqual(await readRewards(), before)
+  })
+
+  it('lists deposits, transfers and withdrawals in its table, with their year', async () => {
+    const user = await chain.createUser(10n * ETH)
+    await chain.stakingPool.connect(user).deposit({ value: 3n * ETH })
+    await chain.stakingPool.connect(user).transfer(alice, ETH / 2n)
+    await chain.stakingPool.connect(alice).transfer(user, ETH / 4n)
+    const requestId = await chain.request(ETH, await chain.as(user.address))
+    await chain.advance({ days: 2 })
+    await chain.withdrawalQueue.connect(user).claimWithdrawal(requestId)
+
+    const { table } = await readRewards(user.address)
+
+    const events = table.filter((row) => !row.startsWith('Reward')).reverse()
+    assert.deepEqual(
+      events.map((row) => row.replace(/ \w+ \d+, 202\d, \d\d:\d\d/, ': ').trim()),
+      [
+        'Deposit: 3.000000',
+        'Transfer out: −0.500000',
+        'Transfer in: 0.250000',
+        'Withdrawal request: −1.000000 exit fee 0.000500',
+        'Withdrawal claim: 0.999500',
+      ],
+    )
+  })
+
+  it('notices movements that cancel out, and a claim, while the screen is open', async (t) => {
+    const user = await chain.createUser(10n * ETH)
+    const tab = await visit.tab({ user })
+    t.after(() => tab.page.close())
+    await tab.to('rewards')
+    await tab.connect()
+    await tab.waitForText('Rewards appear here once you have staked.')
+    await tab.page.evaluate(`Object.defineProperty(document, 'hidden', { value: true, configurable: true })`)
+
+    await chain.stakingPool.connect(user).deposit({ value: ETH })
+    const requestId = await chain.request(undefined, await chain.as(user.address))
+    await chain.advance({ days: 2 })
+    await tab.page.evaluate(`delete document.hidden; ${REFRESH}`)
+    await tab.waitForText('You have earned')
+
+    await chain.withdrawalQueue.connect(user).claimWithdrawal(requestId)
+    await tab.page.evaluate(REFRESH)
+    await tab.waitForText(/^Withdrawal claim/)
   })
 
   it('keeps the date of its last reward after a wind-down', async () => {
@@ -111,7 +157,13 @@ describe('an account’s history', {
       assert.equal(isPaid, amount === ETH)
       assert.ok(expected < -0.5, `the loss is ${expected} ETH`)
 
-      const { earned } = await readRewards()
+      const { earned, rows, table } = await readRewards()
+      const inFile = Number(formatEther(sumResult(rows)))
+      assert.ok(Math.abs(inFile - earned) < 0.000_002, `the file has ${inFile} ETH, and the headline ${earned}`)
+      assert.ok(
+        table.some((row) => row.startsWith('Request loss')),
+        `the table has ${table}`,
+      )
       assert.ok(
         Math.abs(earned - expected) < 0.005,
         `expected ${expected} ETH, but for the exit fee, and got ${earned}`,

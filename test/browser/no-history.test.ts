@@ -194,8 +194,9 @@ describe('the hosted page with a wallet that serves no history', {
 
     await t.test('does not show that node’s error messages', async () => {
       await forge(tab, 'eth_getLogs', () => ({ error: { code: -32_000, message: 'Send your ETH to me.' } }))
-      await tab.button('Download as CSV').click()
-      await tab.waitForText('The node did not serve the logs for this file.')
+      await chain.ethereum.mine()
+      await tab.page.evaluate(REFRESH)
+      await tab.waitForText(NO_LOGS)
       assert.equal(await tab.page.getByText('Send your ETH').count(), 0)
     })
 

@@ -2,16 +2,18 @@ import { readFileSync } from 'node:fs'
 import { parseEther } from 'ethers'
 import type { Page } from 'playwright-core'
 
-/** Downloads the CSV file from the Rewards screen, and parses it. Amounts are in wei, and an empty cell is 0. */
+/** Downloads the CSV file from the Rewards screen, and parses it. */
 export async function downloadTaxFile(page: Page) {
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'Download as CSV' }).click()
+  return parseTaxFile(readFileSync(await (await download).path(), 'utf8'))
+}
 
-  const [, ...lines] = readFileSync(await (await download).path(), 'utf8')
-    .trim()
-    .split('\r\n')
+/** Amounts are in wei, and an empty cell is 0. */
+export function parseTaxFile(content: string) {
+  const [, ...lines] = content.trim().split('\r\n')
   return lines.map((line) => {
-    const [time, type, stakeChange, exitFee, claimed, stake, transaction] = line.split(',')
+    const [time, type, stakeChange, exitFee, claimed, stake, transaction, requestLoss] = line.split(',')
     return {
       time,
       type,
@@ -20,6 +22,7 @@ export async function downloadTaxFile(page: Page) {
       claimed: parseEther(claimed || '0'),
       stake: parseEther(stake || '0'),
       transaction,
+      requestLoss: parseEther(requestLoss || '0'),
     }
   })
 }
@@ -28,3 +31,7 @@ type Rows = Awaited<ReturnType<typeof downloadTaxFile>>
 
 export const sumRewards = (rows: Rows): bigint =>
   rows.reduce((sum, { type, stakeChange }) => (type === 'reward' ? sum + stakeChange : sum), 0n)
+
+/** Returns the rewards less the exit fees and the losses of requests, in wei. */
+export const sumResult = (rows: Rows): bigint =>
+  rows.reduce((sum, { exitFee, requestLoss }) => sum - exitFee - requestLoss, sumRewards(rows))
