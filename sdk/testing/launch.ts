@@ -2,7 +2,9 @@ import { computeAddress, concat, id, keccak256, SigningKey, TypedDataEncoder, Ze
 import { MAINNET } from '../../deploy/known-chains.ts'
 import mainnet from '../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { BINDINGS, type NetworkPlan, planCreations, predictAddresses } from '../../deploy/plan.ts'
-import { listAllIds } from '../../lib/client/pool-lifecycle.ts'
+import { getLatestView } from '../../lib/client/network.ts'
+import { getProducers, listAllIds } from '../../lib/client/pool-lifecycle.ts'
+import { getOverview } from '../../lib/client/queries.ts'
 import systemContracts from '../../lib/ethereum/execution/system-contracts.json' with { type: 'json' }
 import { proveBalances } from './balance-proofs.ts'
 import { FINALIZED_EPOCH_GINDEX, getRandaoMixGindex, toChunk } from './beacon-state.ts'
@@ -96,13 +98,17 @@ async function registerProducers(fork: Fork): Promise<void> {
   await checkIn(fork)
 }
 
-/** Checks in all producers that `launch` has registered. */
+/** Checks in the producers that `launch` has registered, except those that have left or must top up their bond first. */
 export async function checkIn(fork: Fork): Promise<void> {
-  const { node, addresses, parameters } = fork
+  const { node, network, addresses, parameters } = fork
+  const view = await getLatestView(network)
+  const launched = await getProducers(view, await getOverview(network, view), listAllIds(parameters.minProducers))
   const producers = BINDINGS.producers.connect(addresses.producers, node.provider)
   const { timestamp } = await node.getHead()
   const digest = hashTypedData(fork, addresses.producers, 'CheckIn(uint256 timestamp)', { timestamp })
-  const signatures = listAllIds(parameters.minProducers).map((producerId) => signAsOperator(BigInt(producerId), digest))
+  const signatures = launched
+    .filter(({ left, penalties }) => left === undefined && 2n * penalties <= network.bond)
+    .map((producer) => signAsOperator(BigInt(producer.id), digest))
   await node.send(producers.checkIn.populateTransaction(timestamp, signatures))
 }
 
