@@ -92,10 +92,12 @@ export function forget(id: string): void {
 
 /**
  * Gives up on an action, so that the user can start it again. A call that the wallet already has may still be sent, so
- * its record stays, and the page warns of it until it has a result.
+ * its record stays, and the page warns of it until it has a result. In the stage `unknown`, the user has already
+ * been told to check the wallet before dismissing.
  */
 export function dismiss(id: string): void {
-  if (findTransaction(id)?.sent === undefined) forget(id)
+  const transaction = findTransaction(id)
+  if (transaction?.sent === undefined || transaction.stage === 'unknown') forget(id)
   else updateTransaction(id, { isDismissed: true })
 }
 

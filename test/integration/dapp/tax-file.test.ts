@@ -77,8 +77,8 @@ class Story {
       }
     },
     gain: async () => {
+      await chain.wait({ days: 1 })
       await chain.earn(takePart(ETH / 10n))
-      await chain.advance({ days: 1 })
     },
     loss: async () => {
       const { bonds, reserve } = await getOverview(this.network, await getLatestView(this.network))
@@ -167,7 +167,8 @@ describe('the CSV file of an account', () => {
       const story = new Story(await connect(run % 2 === 0))
       const names = Object.keys(story.steps)
       const pickName = () => names[randomInt(names.length)] ?? assert.fail()
-      const plan = ['deposit', 'request', ...Array.from({ length: STEPS }, pickName)]
+      // The last request is still waiting at the wind-down.
+      const plan = ['deposit', 'request', ...Array.from({ length: STEPS }, pickName), 'gain', 'request']
 
       for (const [index, name] of plan.entries()) {
         await story.steps[name]?.()
