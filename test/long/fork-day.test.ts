@@ -15,7 +15,7 @@ const OPTIONS = { timeout: 3_600_000 }
 const MEMBERS = [0, 1, 2, 3]
 const POOL_ID = 1
 /** The pool is usually active two epochs before this one, or sooner. */
-const START_EPOCHS = 31
+const START_EPOCHS = 33
 /** The pool then proposes a quarter of the blocks, and the chain can still finalize without it. */
 const POOL_SIZE = parseEther('160')
 /** A member may need this long to drop an outdated first node, and to use up what it has signed ahead. */
