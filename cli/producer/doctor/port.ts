@@ -14,6 +14,7 @@ import { DIAL_MS, requestDial } from '#operator/adapters/p2p/port-check.ts'
 import { DialFilter, isLoopback } from '#operator/adapters/p2p/reachability.ts'
 import { describeReachability, LOOPBACK_ADVICE } from '#operator/app/health/limits.ts'
 import { createEthCall } from '#operator/app/node/execution.ts'
+import type { Line } from './line.ts'
 
 /** More producers are sampled than nodes are needed, because many have no open port. */
 const SAMPLED_PRODUCERS = 100
@@ -113,3 +114,8 @@ const isPortOpen = (host: string, port: number): Promise<boolean> =>
       resolve(true)
     })
   })
+
+/** Asks registered nodes to dial the address. If they cannot be read, other findings say why. */
+export async function checkPortFromOutside(address: string, nodes: Promise<readonly Multiaddr[]>): Promise<Line> {
+  return { what: 'port', ...(await checkPort(address, await nodes.catch(() => []))) }
+}
