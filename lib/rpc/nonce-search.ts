@@ -8,7 +8,7 @@ import type { BlockRange } from './logs.ts'
 const RECENT_BLOCKS = 64
 
 /** A receipt as the node sends it. */
-export type RawReceipt = Readonly<Record<string, unknown>>
+type RawReceipt = Readonly<Record<string, unknown>>
 
 /** The transaction that has used a nonce. It has no `receipt` if it is not ours. */
 export type NonceUse = { readonly hash: string; readonly receipt?: RawReceipt }
