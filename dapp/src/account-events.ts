@@ -1,8 +1,8 @@
 // Reads what has happened to an account from the logs, and notices new events with one request for each new block.
 import { type Log, zeroPadValue } from 'ethers'
-import { decodeEvent, getEventLogs, getEventTopic, getLogTime } from '#client/events.ts'
+import { getEventLogs, getEventTopic, getLogTime } from '#client/events.ts'
 import { getMovements, type RecordedMovement } from '#client/history.ts'
-import { type BlockView, type Network, readEach } from '#client/network.ts'
+import type { BlockView, Network } from '#client/network.ts'
 import { getLogsPaged } from '#rpc/logs.ts'
 
 /** An account, with the shares behind its bETH and wBondETH together at the view's block. */
@@ -13,7 +13,8 @@ export type Payment = { readonly time: number; readonly amount: bigint; readonly
 
 export type AccountEvents = {
   readonly movements: readonly RecordedMovement[]
-  readonly claims: readonly Payment[]
+  /** The `WithdrawalClaimed` logs, the oldest first. */
+  readonly claims: readonly Log[]
   /** The transactions in which the account withdrew a bond, or was repaid for upkeep. */
   readonly bondWithdrawals: ReadonlySet<string>
   readonly upkeepClaims: ReadonlySet<string>
@@ -31,16 +32,13 @@ const getClaimTopic = () => getEventTopic('withdrawalQueue', 'WithdrawalClaimed'
 async function readEvents(network: Network, view: BlockView, { address, shares }: Holder): Promise<AccountEvents> {
   const { provider, addresses, deploymentBlock } = network
   const claimFilter = { address: addresses.withdrawalQueue, topics: [getClaimTopic(), null, zeroPadValue(address, 32)] }
-  const [movements, claimLogs] = await Promise.all([
+  const [movements, claims] = await Promise.all([
     getMovements(network, view, address, shares),
     getLogsPaged(provider, claimFilter, { from: deploymentBlock, to: view.block.number }),
   ])
 
   const senders = new Set(movements.map(({ counterparty }) => counterparty))
-  const [claims, bonds, upkeep] = await Promise.all([
-    readEach(claimLogs, (log) =>
-      toPayment(network, log, decodeEvent('withdrawalQueue', 'WithdrawalClaimed', log).amount),
-    ),
+  const [bonds, upkeep] = await Promise.all([
     senders.has(addresses.producers)
       ? getEventLogs(network, view, { contract: 'producers', event: 'BondWithdrawn', indexed: [null, address] })
       : [],

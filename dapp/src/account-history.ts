@@ -1,9 +1,10 @@
 // An account's history as one list of rows. The headline, the chart, the table and the CSV file all come from it.
-import { ZeroAddress } from 'ethers'
-import { createMissingLogsError, getEventLogs, getEvents, getLogTime } from '#client/events.ts'
+import { type Log, ZeroAddress } from 'ethers'
+import { createMissingLogsError, decodeEvent, getEventLogs, getEvents, getLogTime } from '#client/events.ts'
 import { computeGains, type PricePoint, type RecordedMovement } from '#client/history.ts'
 import { type BlockView, type Network, readEach } from '#client/network.ts'
 import type { Overview } from '#client/queries.ts'
+import { findLogTime } from '#rpc/log-time.ts'
 import { type AccountEvents, getAccountEvents, type Holder, type Payment, toPayment } from './account-events.ts'
 import { getRequestLosses } from './request-losses.ts'
 
@@ -79,10 +80,28 @@ async function readWindDown(network: Network, view: BlockView, address: string) 
 const toPaymentRows = (type: string, payments: readonly Payment[]): readonly HistoryRow[] =>
   payments.filter(({ amount }) => amount > 0n).map(({ amount, ...payment }) => ({ ...payment, type, claimed: amount }))
 
+async function readClaimRows(network: Network, logs: readonly Log[]): Promise<readonly HistoryRow[]> {
+  const payments = await readEach(logs, (log) =>
+    toPayment(network, log, decodeEvent('withdrawalQueue', 'WithdrawalClaimed', log).amount),
+  )
+  return toPaymentRows('withdrawal claim', payments)
+}
+
+export type AccountHistory = {
+  /** The oldest first. Only claims can be missing, and they change no sum. */
+  readonly rows: readonly HistoryRow[]
+  /** The number of claims that `rows` leaves out. */
+  readonly omittedCount: number
+  /** Returns `rows` with all claims. */
+  readonly readAllRows: () => Promise<readonly HistoryRow[]>
+}
+
 type Prices = { readonly overview: Overview; readonly history: readonly PricePoint[] }
 
 /**
- * Reads an account's deposits, transfers, withdrawals, rewards and losses up to the view's block, the oldest first.
+ * Reads an account's deposits, transfers, withdrawals, rewards and losses up to the view's block.
+ * @param recentClaims If the node's logs have no timestamps, each claim costs a request. Then only this many of the
+ *   latest claims are read, and the first, which may begin the history.
  * @throws ChainError HISTORY_PRUNED if the node lacks old logs.
  */
 export async function getAccountHistory(
@@ -90,10 +109,15 @@ export async function getAccountHistory(
   view: BlockView,
   holder: Holder,
   prices: Prices,
-): Promise<readonly HistoryRow[]> {
+  recentClaims = Number.POSITIVE_INFINITY,
+): Promise<AccountHistory> {
   const { overview, history } = prices
   const events = await getAccountEvents(network, view, holder)
-  const [losses, windDown] = await Promise.all([
+  const claims = events.claims.filter(
+    (log, index, { length }) => index === 0 || index >= length - recentClaims || findLogTime(log) !== undefined,
+  )
+  const [claimRows, losses, windDown] = await Promise.all([
+    readClaimRows(network, claims),
     getRequestLosses(network, view, { ...holder, ...events }, prices),
     overview.isWoundDown ? readWindDown(network, view, holder.address) : undefined,
   ])
@@ -101,7 +125,7 @@ export async function getAccountHistory(
   const last = { ...overview, time: windDown?.time ?? overview.time }
   const gains = computeGains(windDown ? [...history, last] : history, events.movements, overview)
 
-  const rows: readonly HistoryRow[] = [
+  const stakeRows: readonly HistoryRow[] = [
     ...gains.flatMap(({ time, gain, balance, movements }) => [
       ...movements.map((movement) => ({
         ...movement,
@@ -116,8 +140,13 @@ export async function getAccountHistory(
       requestLoss: loss,
       transactionHash,
     })),
-    ...toPaymentRows('withdrawal claim', events.claims),
-    ...toPaymentRows('wind-down payment', windDown?.payments ?? []),
   ]
-  return rows.toSorted((a, b) => a.time - b.time)
+  const redemptionRows = toPaymentRows('wind-down payment', windDown?.payments ?? [])
+  const merge = (rows: readonly HistoryRow[]) =>
+    [...stakeRows, ...rows, ...redemptionRows].sort((a, b) => a.time - b.time)
+  return {
+    rows: merge(claimRows),
+    omittedCount: events.claims.length - claims.length,
+    readAllRows: async () => merge(await readClaimRows(network, events.claims)),
+  }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { formatEther } from 'ethers'
+import { formatEther, toQuantity } from 'ethers'
 import { ETH } from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
@@ -105,6 +105,43 @@ describe('an account’s history', {
     await chain.withdrawalQueue.connect(user).claimWithdrawal(requestId)
     await tab.page.evaluate(REFRESH)
     await tab.waitForText(/^Withdrawal claim/)
+  })
+
+  it('reads the dates of old claims only on demand if the node’s logs have none', async (t) => {
+    const requestIds: bigint[] = []
+    for (let count = 0; count < 18; count++) requestIds.push(await chain.request(ETH / 100n, alice))
+    await chain.advance({ days: 2 })
+
+    const blocks: unknown[] = []
+
+    for (const id of requestIds) {
+      const receipt = await (await chain.withdrawalQueue.connect(alice).claimWithdrawal(id)).wait()
+      blocks.push(toQuantity(receipt?.blockNumber ?? 0))
+    }
+
+    const expected = await readRewards()
+    const { page, wallet, to, connect, button, waitForText } = await visit.tab({ hosting: 'wallet' })
+    t.after(() => page.close())
+    const readBlocks = new Set<unknown>()
+    wallet.nodeError = (method, [block]) => void (method === 'eth_getBlockByNumber' && readBlocks.add(block))
+    wallet.rewriteAnswer = (method, answer) =>
+      method === 'eth_getLogs' ? (answer as object[]).map((log) => ({ ...log, blockTimestamp: undefined })) : answer
+    await to('rewards')
+    await connect()
+    await waitForText('You have earned')
+
+    assert.deepEqual(
+      blocks.filter((block) => !readBlocks.has(block)),
+      blocks.slice(1, 4),
+    )
+    assert.deepEqual(await page.locator('tbody tr').allTextContents(), expected.table)
+    assert.deepEqual(await downloadTaxFile(page), expected.rows)
+
+    const label = await button(/^Show all/).textContent()
+    await button(/^Show all/).click()
+    await button(/^Show all/).waitFor({ state: 'detached' })
+    assert.equal(label, `Show all ${await page.locator('tbody tr').count()}`)
+    assert.equal(await page.locator('tbody tr', { hasText: 'Withdrawal claim' }).count(), requestIds.length)
   })
 
   it('keeps the date of its last reward after a wind-down', async () => {

@@ -130,7 +130,7 @@ class Story {
     const view = await getLatestView(network)
     const holder = { address: alice.address, shares: await getHeldShares(view, alice.address) }
     const prices = { overview: await getOverview(network, view), history: await getPriceHistory(view) }
-    const history = await getAccountHistory(network, view, holder, prices)
+    const { rows: history } = await getAccountHistory(network, view, holder, prices)
     const rows = parseTaxFile(createTaxFile(history))
 
     const { stake, requested } = await this.readWealth()
