@@ -6,6 +6,7 @@ import { after, before, beforeEach, describe, it } from 'node:test'
 import { formatEther, toQuantity } from 'ethers'
 import { ETH } from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
+import { assertPageReadable } from '#test/support/browser/checks.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
 import { REFRESH } from '#test/support/browser/screens.ts'
 import { downloadTaxFile, sumResult } from '#test/support/browser/tax-file.ts'
@@ -85,6 +86,19 @@ describe('an account’s history', {
         'Withdrawal claim: 0.999500',
       ],
     )
+  })
+
+  it('fits a phone with a loss and a balance of three digits', async (t) => {
+    await chain.stakingPool.connect(chain.staker).transfer(alice, 120n * ETH)
+    await chain.request(ETH, alice)
+    await bookLargeLoss(chain, 1)
+    const tab = await visit.tab()
+    t.after(() => tab.page.close())
+
+    await tab.to(`rewards/${alice.address}`)
+    await tab.waitForText('has earned')
+
+    await assertPageReadable(tab.page, 'a history with a loss')
   })
 
   it('notices movements that cancel out, and a claim, while the screen is open', async (t) => {
