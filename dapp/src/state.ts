@@ -117,6 +117,9 @@ export const publicHistory = computed((): Network | undefined => {
   return network && host && network.provider !== host ? { ...network, provider: host } : undefined
 })
 
+/** The timestamp of the newest block that the node has shown. Behind a load balancer, its head can go back and forth. */
+let newestBlockTime = 0
+
 // Nothing that a public node has said may end up in a transaction, so the page forgets it when a wallet takes over.
 provider.subscribe(() =>
   batch(() => {
@@ -126,13 +129,14 @@ provider.subscribe(() =>
     store.history.value = []
     store.account.value = undefined
     setReading(store, undefined)
+    newestBlockTime = 0
     store.growth.value = 0
   }),
 )
 
 /** `performance.now()` when the node last confirmed `store.overview`. */
 let refreshedAt = 0
-/** When the page first saw the block of `store.overview`. */
+/** When the page first saw the block of `newestBlockTime`. */
 let blockSeenAt = getMoment()
 
 /** Returns the chain's time in seconds: the timestamp of the last block, plus the time since it was read. */
@@ -144,9 +148,10 @@ export function estimateRecentGrowth(): number {
   return (store.growth.value * Math.min(getElapsed(blockSeenAt), LIFETIME_MS)) / 1_000
 }
 
-/** Records that the node has answered with this head. Call it before `store.overview` changes. */
+/** Records that the node has answered with this head. */
 function noteHead({ chainId }: Network, blockTime: number): void {
-  if (blockTime > (store.overview.value?.time ?? 0)) blockSeenAt = getMoment()
+  if (blockTime > newestBlockTime) blockSeenAt = getMoment()
+  newestBlockTime = Math.max(newestBlockTime, blockTime)
   refreshedAt = performance.now()
 
   // A local chain may be idle, and its time is arbitrary. Anywhere else, only a new block renews the figures.

@@ -1,7 +1,7 @@
 // Each figure is current, or the page says how old it is.
 import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
-import type { BaseWallet } from 'ethers'
+import { type BaseWallet, toQuantity } from 'ethers'
 import { SCREEN_TITLES } from '#dapp/src/screen-titles.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { ETH } from '#test/support/browser/active-network.ts'
@@ -129,6 +129,25 @@ describe('the page on a public chain', { skip }, () => {
       })
     })
   }
+
+  it('warns if a load balancer alternates between two stuck nodes', async (t) => {
+    const scene = await open(t, 'stake')
+    const { page, chain } = scene
+    await chain.wait({ seconds: 12 })
+    await chain.wait({ seconds: 12 })
+
+    const head = await chain.provider.getBlockNumber()
+    let polls = 0
+    await page.route('**/rpc', (route) => {
+      const request = route.request().postDataJSON()
+      if (request.method !== 'eth_getBlockByNumber' || request.params[0] !== 'latest') return route.fallback()
+      return route.continue({ postData: { ...request, params: [toQuantity(head - (polls++ % 2)), false] } })
+    })
+
+    await fastForwardUntil(page, 'the warning', async () => polls > 15 || isOutdated(scene))
+
+    assert.ok(await isOutdated(scene), `no warning after ${polls} polls`)
+  })
 
   it('warns at once if the head is already old, and still lets the user withdraw', async (t) => {
     const scene = await open(t, 'withdraw', { clockLead: 60 * MINUTE })
