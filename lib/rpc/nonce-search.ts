@@ -8,10 +8,17 @@ import type { BlockRange } from './logs.ts'
 const RECENT_BLOCKS = 64
 
 /** A receipt as the node sends it. */
-type RawReceipt = Readonly<Record<string, unknown>>
+export type RawReceipt = Readonly<Record<string, unknown>>
 
 /** The transaction that has used a nonce. It has no `receipt` if it is not ours. */
-export type NonceUse = { readonly hash: string; readonly receipt?: RawReceipt }
+export type NonceUse<Receipt = RawReceipt> = { readonly hash: string; readonly receipt?: Receipt }
+
+type Receipts<Receipt> = {
+  /** Asks the node's index for a receipt. */
+  readonly getReceipt: (hash: string) => Promise<Receipt | null>
+  /** Converts a receipt that was found in its block. */
+  readonly parseReceipt: (raw: RawReceipt) => Receipt | Promise<Receipt>
+}
 
 /**
  * Returns the transaction that has used an account's nonce, by a binary search over the blocks.
@@ -56,31 +63,30 @@ async function findReceiptInBlock(provider: JsonRpcProvider, { blockNumber, hash
  * Returns a function to poll once a nonce is used. It takes the hashes of all versions of our transaction, and returns
  * undefined while neither a receipt nor a block shows what has used the nonce. It never rejects, so a wait that
  * counts its polls comes to an end.
- * @param getReceipt asks the node's index for a receipt
  */
-export function createNonceUseReader(
+export function createNonceUseReader<Receipt>(
   {
     provider,
     account,
     nonce,
   }: { readonly provider: JsonRpcProvider; readonly account: string; readonly nonce: number },
-  getReceipt: (hash: string) => Promise<unknown>,
-): (hashes: readonly string[]) => Promise<NonceUse | undefined> {
+  { getReceipt, parseReceipt }: Receipts<Receipt>,
+): (hashes: readonly string[]) => Promise<NonceUse<Receipt> | undefined> {
   let misses = 0
 
-  const searchBlocks = async (hashes: readonly string[]): Promise<NonceUse | undefined> => {
+  const searchBlocks = async (hashes: readonly string[]): Promise<NonceUse<Receipt> | undefined> => {
     const mined = await getRecentByNonce(provider, account, nonce)
     if (!hashes.includes(mined.hash)) return { hash: mined.hash }
 
     const receipt = await findReceiptInBlock(provider, mined)
-    return receipt && { hash: mined.hash, receipt }
+    return receipt && { hash: mined.hash, receipt: await parseReceipt(receipt) }
   }
 
   return async (hashes) => {
     for (const hash of hashes.toReversed()) {
       // A failed lookup of one version must hide neither another version nor the blocks.
       const receipt = await getReceipt(hash).catch(() => null)
-      if (receipt != null) return { hash, receipt: receipt as RawReceipt }
+      if (receipt != null) return { hash, receipt }
     }
 
     // A search downloads a whole block, so the pause doubles after each.
