@@ -42,7 +42,7 @@ export async function readRedemption(
   const estimate = (requests: readonly WithdrawalRequest[]) =>
     estimateRedemption(overview, { redeemable, wrapped, requests }, returned)
 
-  // Each open request costs a transaction, and anybody can give an account tiny ones. They wait until nothing else is due.
+  // Each open request costs a transaction, and anyone can give an account tiny ones. They wait until nothing else is due.
   const larger = all.filter((request) => !isDust(network, request))
   const requests = estimate(larger) >= MIN_REDEMPTION ? larger : all
   const due = estimate(requests)
