@@ -3,6 +3,7 @@ import { accessSync, existsSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { findHomeDir } from '#ethereum/keys/home-dir.ts'
+import { findDescriptor } from '#ethereum/keys/input-file.ts'
 import { hasInstallation, INSTALLED_DATA_DIR, isInstalledDataDir, isRoot } from '#operator/app/layout.ts'
 import { SETTINGS_FILE } from '#operator/app/settings-file.ts'
 import { parsePath } from './arguments.ts'
@@ -121,12 +122,21 @@ function relayCommand(flags: { readonly yes?: true }): Promise<number> {
   })
 }
 
+/** @throws LayoutError PIPED_PASSWORD, because a process of the signer's user inherits no descriptor of root's. */
+function assertSignerUserCanOpen(passwordFile: string | undefined): void {
+  if (passwordFile === undefined || findDescriptor(passwordFile) === undefined) return
+
+  const message = `the signer’s user cannot read ${passwordFile}, because it gets neither your standard input nor your pipes: omit --password-file, or pass a file that this user can read`
+  throw new LayoutError('PIPED_PASSWORD', message, { path: passwordFile })
+}
+
 /**
  * Runs before a command's action: switches the user, or else checks each path that root is going to open.
  * @param name the command's name below the program
  * @throws LayoutError
  */
 export async function prepareAction(name: string, action: Command, isInstalled: boolean): Promise<void> {
+  if (isInstalled) assertSignerUserCanOpen(action.getOptionValue('passwordFile'))
   if (isInstalled && SIGNER_USER_COMMANDS.includes(name)) await continueAsSignerUser(action.opts())
   if (isInstalled && SELF_CHECKING_COMMANDS.includes(name)) return
 

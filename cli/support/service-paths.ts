@@ -8,10 +8,11 @@ import { hasInstallation, INSTALLED_DATA_DIR, isRoot, SIGNER_USER } from '#opera
 /**
  * Says why a command cannot be used like this on a machine with an installed operator.
  * - NEEDS_SUDO: only root can use the installation
+ * - PIPED_PASSWORD: --password-file names standard input or a pipe, which the signer's user does not get
  * - RUNS_AS_SERVICE: systemd runs the installed operator, so `run` does not
  * - UNSAFE_PATH: a service could change the file, or a directory on the way to it
  */
-export class LayoutError extends OpenPoolsError<'NEEDS_SUDO' | 'RUNS_AS_SERVICE' | 'UNSAFE_PATH'> {}
+export class LayoutError extends OpenPoolsError<'NEEDS_SUDO' | 'PIPED_PASSWORD' | 'RUNS_AS_SERVICE' | 'UNSAFE_PATH'> {}
 
 export type UserIds = { readonly uid: number; readonly gid: number }
 

@@ -7,7 +7,12 @@ import { ENCRYPTION, onLines, PARENT_CHANNEL } from './channel.ts'
 /** Where a running signer listens, and the key to reach it. */
 export type SignerEndpoint = { readonly host: string; readonly port: number; readonly accessKey: Uint8Array }
 /** How to spawn a signer: Node's arguments, and additional environment variables. */
-export type ChildSigner = { readonly args: readonly string[]; readonly env: Readonly<Record<string, string>> }
+export type ChildSigner = {
+  readonly args: readonly string[]
+  readonly env: Readonly<Record<string, string>>
+  /** A descriptor of this process that becomes the signer's standard input. */
+  readonly input?: number | undefined
+}
 
 /** Why a connection has ended. `code` is that of the socket's error, if there was one. */
 export type Ending = { readonly reason: string; readonly code?: string | undefined }
@@ -38,11 +43,14 @@ export function dialSigner({ host, port, accessKey }: SignerEndpoint): Transport
 }
 
 /** Spawns a signer that opens no port. It exits when the inherited socket closes, so it never outlives this process. */
-export function spawnSigner({ args, env }: ChildSigner, onLogLine: (line: string) => void = () => {}): Transport {
+export function spawnSigner(
+  { args, env, input }: ChildSigner,
+  onLogLine: (line: string) => void = () => {},
+): Transport {
   // `detached` gives the child its own process group, so that Ctrl-C does not stop it before this process.
   const child = spawn(process.execPath, args, {
     env: { ...process.env, ...env },
-    stdio: ['ignore', 'pipe', 'inherit', 'pipe'],
+    stdio: [input ?? 'ignore', 'pipe', 'inherit', 'pipe'],
     detached: true,
   })
   onLines(child.stdout as Readable, onLogLine)

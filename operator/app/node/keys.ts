@@ -1,9 +1,12 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { isatty } from 'node:tty'
 import { fileURLToPath } from 'node:url'
 import type { Log } from '#common/log.ts'
 import { toAddress } from '#common/parse.ts'
 import { isPublicChain } from '#common/public-chains.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { findDescriptor } from '#ethereum/keys/input-file.ts'
 import { connectSigner } from '#operator/adapters/remote-signer/connect.ts'
 import { lockDataDir } from '#operator/adapters/store/lock.ts'
 import { openDerivedStore } from '#operator/adapters/store/sqlite.ts'
@@ -27,7 +30,22 @@ type Host = {
 const SIGNER_SCRIPT = fileURLToPath(new URL('../signer/main.ts', import.meta.url))
 
 /**
+ * Returns the descriptor that a password file names, such as the pipe of `<(…)`. The signer could not open that path,
+ * so it gets the descriptor, and this process never reads the password. Undefined for any other file.
+ * @throws KeyFileError BAD_PASSWORD for a terminal, which the signer cannot use in its own session.
+ */
+function findPasswordInput(path: string): number | undefined {
+  const descriptor = existsSync(path) ? findDescriptor(path) : undefined
+  const isTerminal = descriptor === undefined ? path === '/dev/tty' : isatty(descriptor)
+  if (!isTerminal) return descriptor
+
+  const message = `the signer cannot read its password from ${path}, because that is a terminal: pass a file or a pipe as --password-file`
+  throw new KeyFileError('BAD_PASSWORD', message, { path })
+}
+
+/**
  * Spawns a signer for the keys in the data directory. Each of the two processes ends with the other.
+ * @throws Like `findPasswordInput`.
  * @throws RemoteSignerError with the signer's error code if it cannot open the keys.
  */
 async function startSigner({ passwordFile }: LocalSignerConfig, { config, lifecycle, log }: Host): Promise<SharedKeys> {
@@ -40,10 +58,11 @@ async function startSigner({ passwordFile }: LocalSignerConfig, { config, lifecy
     '--log-format',
     'json',
   ]
+  const input = findPasswordInput(passwordFile)
   // Settings go through the environment: a URL may contain an API key, and every user can read a command line.
   const env = {
     OPENPOOLS_DATA_DIR: config.dataDir,
-    OPENPOOLS_PASSWORD_FILE: passwordFile,
+    OPENPOOLS_PASSWORD_FILE: input === undefined ? passwordFile : '/dev/stdin',
     OPENPOOLS_RPC_URL: config.rpcUrls.join(','),
     OPENPOOLS_REGISTRY: config.registry,
     // NODE_OPTIONS could preload code into the signer, or make a signal dump its heap to a file.
@@ -56,7 +75,10 @@ async function startSigner({ passwordFile }: LocalSignerConfig, { config, lifecy
     signerLog[LOG_LEVELS.find((known) => known === level) ?? 'error'](String(msg), data)
   }
 
-  const { close, claim, ...signer } = await connectSigner({ args, env }, { onLost: lifecycle.fail, onLogLine, log })
+  const { close, claim, ...signer } = await connectSigner(
+    { args, env, input },
+    { onLost: lifecycle.fail, onLogLine, log },
+  )
   lifecycle.onStop('signer process', close)
   return { ...signer, takeOver: ({ network }) => claim(0, network) }
 }
