@@ -2,11 +2,14 @@
 
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { BlsSignature, PartialSignature, PublicKey, Root } from '#common/ids.ts'
+import { loadFastestVerifier } from '#operator/adapters/native-ecdsa.ts'
 import type { CeremonyPorts } from '#operator/ceremonies/types.ts'
 import type { DutyScheme } from '#operator/duties/types.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
-import { type EcdsaVerifier, verifyEcdsa as verifyAgain } from '#operator/protocol/messages/ecdsa.ts'
+import type { EcdsaVerifier } from '#operator/protocol/messages/ecdsa.ts'
+
+const verifyAgain = loadFastestVerifier()
 
 /** The results, by their arguments. */
 export const verdicts = new BoundedMap<string, boolean>(20_000)
