@@ -69,10 +69,6 @@ export const formatCount = (count: number, noun: string): string =>
 /** "about 68 MB", for the estimated size of a download. */
 export const formatMegabytes = (bytes: number): string => `about ${GROUPS.format(Math.ceil(bytes / 1e6))} MB`
 
-/** Some nodes prune old logs, or refuse to search them. */
-export const NO_LOGS_MESSAGE =
-  'The node does not serve old logs. If it is your wallet’s node, select another RPC URL there and reload this page, or use another wallet.'
-
 const CHAINS: Readonly<Record<string, string>> = { 1: 'Ethereum', 560048: 'Hoodi testnet', 32382: 'the local devnet' }
 
 export const getChainName = (id: bigint): string => CHAINS[String(id)] ?? `chain ${id}`

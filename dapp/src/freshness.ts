@@ -1,11 +1,10 @@
 // Judges once, for all screens, whether the page's figures are current. A figure expires unless something renews it.
 // Old figures never block an action: a user must be able to withdraw, and each call is simulated before it is signed.
 import { computed, signal } from '@preact/signals'
+import { isBlockStale } from '#client/network.ts'
 
 /** Milliseconds for which figures count as current without a renewal: five slots. */
 export const LIFETIME_MS = 60_000
-/** How old a block may be by the computer's clock, in milliseconds. That clock can be some minutes wrong. */
-const MAX_BLOCK_AGE_MS = 600_000
 const TICK_MS = 1_000
 
 /** A moment on both of the browser's clocks. The first can be set back, and the second can stop during sleep. */
@@ -46,9 +45,7 @@ export function setReading(source: object, reading: Reading | undefined): void {
 export const readError = computed(() => [...readings.value.values()].find(({ error }) => error !== undefined)?.error)
 
 const isExpired = ({ blockTime = 0, waitingSince, isRealTime, error }: Reading): boolean =>
-  error !== undefined ||
-  getElapsed(waitingSince) > LIFETIME_MS ||
-  (isRealTime === true && Date.now() - blockTime * 1_000 > MAX_BLOCK_AGE_MS)
+  error !== undefined || getElapsed(waitingSince) > LIFETIME_MS || (isRealTime === true && isBlockStale(blockTime))
 
 /** The block time (seconds) of the oldest figures that have expired. Undefined while all are current. */
 export const expiredBlockTime = computed(() => {

@@ -1,15 +1,9 @@
 import { useSignal } from '@preact/signals'
+import { getPenalties, type Penalty } from '#client/ledger/penalties.ts'
 import type { ProducerRecord } from '#client/network-state.ts'
-import {
-  getLookbackStart,
-  getPaidTerms,
-  getPenalties,
-  MAX_TERMS,
-  type PaidTerm,
-  type Penalty,
-} from '#client/producers.ts'
-import { orWithoutLogs } from './old-logs.ts'
-import { useChainRead } from './state.ts'
+import { getLookbackStart, getPaidTerms, MAX_TERMS, type PaidTerm } from '#client/producers.ts'
+import { getLogInterval, orWithoutLogs } from './old-logs.ts'
+import { store, useChainRead } from './state.ts'
 
 /** Seconds between two reads of a producer's logs, and of its seats, for which the node has to examine every pool. */
 export const READ_INTERVAL = 300
@@ -47,7 +41,8 @@ export type TermHistory = {
 export function useTermHistory(producerId: number): TermHistory | null | undefined {
   const requestedLengths = useSignal(0)
   const found = useChainRead(
-    async (network, view, overview) => {
+    async (network, view) => {
+      const prices = store.history.value
       const requested = requestedLengths.value
       const bytesPerLength = Math.max(1, Number(await view.read('pools', 'lastPoolId'))) * BYTES_PER_TERM
       const affordable = Math.floor(AUTOMATIC_BYTES / bytesPerLength)
@@ -55,7 +50,7 @@ export function useTermHistory(producerId: number): TermHistory | null | undefin
       const fromBlock = getLookbackStart(network, view, lengths)
 
       const terms =
-        lengths === 0 ? [] : await orWithoutLogs(getPaidTerms(network, view, overview, producerId, fromBlock), null)
+        lengths === 0 ? [] : await orWithoutLogs(getPaidTerms(network, view, prices, producerId, fromBlock), null)
       const nextLengths = lengths + Math.max(MIN_TERM_LENGTHS - lengths, affordable, 1)
       return {
         terms,
@@ -66,7 +61,7 @@ export function useTermHistory(producerId: number): TermHistory | null | undefin
         bytes: (nextLengths - lengths) * bytesPerLength,
       }
     },
-    READ_INTERVAL,
+    getLogInterval(READ_INTERVAL),
     requestedLengths.value,
   )
   if (found === undefined) return undefined
@@ -87,4 +82,8 @@ export function useTermHistory(producerId: number): TermHistory | null | undefin
  * the node has no old logs.
  */
 export const usePenalties = ({ id, penalties }: ProducerRecord): readonly Penalty[] | undefined =>
-  useChainRead((...args) => orWithoutLogs(getPenalties(...args, id), undefined), READ_INTERVAL, penalties)
+  useChainRead(
+    (network, view) => orWithoutLogs(getPenalties(network, view, id), undefined),
+    getLogInterval(READ_INTERVAL),
+    penalties,
+  )

@@ -3,7 +3,7 @@ import type { AbstractProvider } from 'ethers'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Addresses } from '#client/contracts.ts'
 import { ClientError } from '#client/errors.ts'
-import { getPriceHistory, type PricePoint } from '#client/history.ts'
+import { computeSharePrice, getPriceHistory, type PricePoint } from '#client/history.ts'
 import { type BlockView, getLatestView, type Network, openNetwork } from '#client/network.ts'
 import { computeStakeValue, getOverview, getPosition, type Overview, type Position } from '#client/queries.ts'
 import { explainError } from '#client/refusals.ts'
@@ -162,8 +162,7 @@ function noteHead({ chainId }: Network, blockTime: number): void {
 function updateGrowth(before: Overview | undefined, after: Overview): void {
   if (before === undefined || after.time <= before.time) return
 
-  const getPrice = ({ totalAssets, totalShares }: Overview) => Number(totalAssets) / Number(totalShares)
-  const growth = (getPrice(after) / getPrice(before) - 1) / (after.time - before.time)
+  const growth = (computeSharePrice(after) / computeSharePrice(before) - 1) / (after.time - before.time)
   store.growth.value = Number.isFinite(growth) ? Math.max(0, growth) : 0
 }
 

@@ -52,6 +52,9 @@ const FACTORIES = {
 /** The contracts of a deployment. */
 export const CONTRACTS = Object.keys(FACTORIES) as readonly ContractName[]
 
+/** `DEAD` in BondEther.sol. */
+export const DEAD_ADDRESS = '0x000000000000000000000000000000000000dEaD'
+
 /** The ABI of any custom error of these contracts. */
 export type ErrorAbi = Extract<(typeof FACTORIES)[ContractName]['abi'][number], { type: 'error' }>
 

@@ -1,35 +1,37 @@
 import type { AbstractProvider, Filter, Log } from 'ethers'
 import { ChainError } from './errors.ts'
+import { isRefusedMethod } from './missing-logs.ts'
 import { findRpcError } from './revert.ts'
 
 /** A range of blocks, including both ends. */
 export type BlockRange = { readonly from: number; readonly to: number }
 
-/** Consecutive pages that a node must accept before the page size is doubled again. */
+/** After this many pages, the pager tries one of twice the size, because a limit on results depends on the blocks. */
 const SUCCESSES_TO_GROW = 16
+/** The search for a node's limit ends when less than this fraction is left to gain. */
+const SEARCH_PRECISION = 0.05
 
 /**
  * There is no standard error for a range that is too large: nodes send any JSON-RPC error, HTTP 413, or time out.
  * A node without limits sends more than `readText` accepts.
  */
-const mayBeTooLarge = (error: unknown): boolean =>
-  findRpcError(error) !== undefined ||
+export const mayBeTooLarge = (error: unknown): boolean =>
+  (findRpcError(error) !== undefined && !isRefusedMethod(error)) ||
   (error instanceof ChainError &&
     (error.code === 'TIMEOUT' || error.data.status === 413 || error.cause instanceof RangeError))
 
-/**
- * Reads the logs of a block range in pages. It halves the page size when the node refuses a page, and remembers that
- * for later reads.
- */
+/** Reads the logs of a block range in pages. It searches for the largest page that the node accepts, and remembers it. */
 export class LogPager {
   readonly #maxPageSize: number
-  #pageSize: number
+  /** The largest page that the node has served, or 0. */
+  #accepted = 0
+  /** The smallest page that the node has refused. */
+  #refused = Number.POSITIVE_INFINITY
   #successes = 0
 
   /** @param maxPageSize The most blocks in one request. */
   constructor(maxPageSize = Number.POSITIVE_INFINITY) {
     this.#maxPageSize = maxPageSize
-    this.#pageSize = maxPageSize
   }
 
   /**
@@ -43,23 +45,35 @@ export class LogPager {
     const logs: T[] = []
 
     for (let first = from; first <= to; ) {
-      const last = Math.min(to, first + this.#pageSize - 1)
+      const size = Math.min(to - first + 1, this.#maxPageSize, this.#choosePageSize())
 
       try {
-        for (const log of await readPage({ from: first, to: last })) logs.push(log)
+        for (const log of await readPage({ from: first, to: first + size - 1 })) logs.push(log)
+        this.#noteSuccess(size)
+        first += size
       } catch (error) {
-        const isTooLarge = last > first && mayBeTooLarge(error)
+        const isTooLarge = size > 1 && mayBeTooLarge(error)
         this.#successes = 0
-        this.#pageSize = isTooLarge ? Math.ceil((last - first) / 2) : this.#maxPageSize
-        if (isTooLarge) continue
-        throw error
+        this.#refused = isTooLarge ? Math.min(this.#refused, size) : Number.POSITIVE_INFINITY
+        if (!isTooLarge || size <= this.#accepted) this.#accepted = 0
+        if (!isTooLarge) throw error
       }
-
-      first = last + 1
-      if (++this.#successes % SUCCESSES_TO_GROW === 0) this.#pageSize = Math.min(this.#maxPageSize, 2 * this.#pageSize)
     }
 
     return logs
+  }
+
+  #choosePageSize(): number {
+    if (this.#successes >= SUCCESSES_TO_GROW) return 2 * this.#accepted
+
+    const gap = this.#refused - this.#accepted
+    return gap > SEARCH_PRECISION * this.#accepted ? this.#accepted + Math.floor(gap / 2) : this.#accepted
+  }
+
+  #noteSuccess(size: number): void {
+    this.#successes++
+    this.#accepted = Math.max(this.#accepted, size)
+    if (size >= this.#refused) this.#refused = Number.POSITIVE_INFINITY
   }
 }
 
@@ -72,5 +86,21 @@ export function getLogsPaged(
   return new LogPager().read(range, ({ from, to }) => provider.getLogs({ ...filter, fromBlock: from, toBlock: to }))
 }
 
+/** A place in the chain: that of the log with this index in its block. */
+export type Place = Pick<Log, 'blockNumber' | 'index'>
+
 /** Orders logs as the chain has emitted them. */
-export const compareLogs = (a: Log, b: Log): number => a.blockNumber - b.blockNumber || a.index - b.index
+export const compareLogs = (a: Place, b: Place): number => a.blockNumber - b.blockNumber || a.index - b.index
+
+/** Sorts ranges, and joins those that overlap or have at most `maxGap` blocks between them. */
+export function mergeRanges(ranges: readonly BlockRange[], maxGap = 0): readonly BlockRange[] {
+  const merged: BlockRange[] = []
+
+  for (const range of ranges.toSorted((a, b) => a.from - b.from)) {
+    const last = merged.at(-1)
+    if (last === undefined || range.from - last.to - 1 > maxGap) merged.push(range)
+    else merged[merged.length - 1] = { from: last.from, to: Math.max(last.to, range.to) }
+  }
+
+  return merged
+}

@@ -3,16 +3,17 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { formatEther, toQuantity } from 'ethers'
+import { formatEther } from 'ethers'
 import { ETH } from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { assertPageReadable } from '#test/support/browser/checks.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
 import { REFRESH } from '#test/support/browser/screens.ts'
-import { downloadTaxFile, sumResult } from '#test/support/browser/tax-file.ts'
+import { downloadTaxFile, downloadText, parseTaxFile, sumResult } from '#test/support/browser/tax-file.ts'
 import { openVisit, type Visit } from '#test/support/browser/visit.ts'
 import { bookLargeLoss, windDown } from '#test/support/network/bad-days.ts'
 import { SMALL } from '#test/support/network/network.ts'
+import { openpools } from '#test/support/processes/operator-process.ts'
 
 describe('an account’s history', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
@@ -61,7 +62,8 @@ describe('an account’s history', {
     const before = await readRewards()
     await windDown(chain)
 
-    assert.deepEqual(await readRewards(), before)
+    const { rows, ...rest } = await readRewards()
+    assert.deepEqual({ ...rest, rows: rows.slice(0, -1) }, { ...before, rows: before.rows.slice(0, -1) })
   })
 
   it('lists deposits, transfers and withdrawals in its table, with their year', async () => {
@@ -121,33 +123,21 @@ describe('an account’s history', {
     await tab.waitForText(/^Withdrawal claim/)
   })
 
-  it('reads the dates of old claims only on demand if the node’s logs have none', async (t) => {
+  it('shows the same rows if the node’s logs have no dates', async (t) => {
     const requestIds: bigint[] = []
     for (let count = 0; count < 18; count++) requestIds.push(await chain.request(ETH / 100n, alice))
     await chain.advance({ days: 2 })
-
-    const blocks: unknown[] = []
-
-    for (const id of requestIds) {
-      const receipt = await (await chain.withdrawalQueue.connect(alice).claimWithdrawal(id)).wait()
-      blocks.push(toQuantity(receipt?.blockNumber ?? 0))
-    }
+    for (const id of requestIds) await chain.withdrawalQueue.connect(alice).claimWithdrawal(id)
 
     const expected = await readRewards()
     const { page, wallet, to, connect, button, waitForText } = await visit.tab({ hosting: 'wallet' })
     t.after(() => page.close())
-    const readBlocks = new Set<unknown>()
-    wallet.nodeError = (method, [block]) => void (method === 'eth_getBlockByNumber' && readBlocks.add(block))
     wallet.rewriteAnswer = (method, answer) =>
       method === 'eth_getLogs' ? (answer as object[]).map((log) => ({ ...log, blockTimestamp: undefined })) : answer
     await to('rewards')
     await connect()
     await waitForText('You have earned')
 
-    assert.deepEqual(
-      blocks.filter((block) => !readBlocks.has(block)),
-      blocks.slice(1, 4),
-    )
     assert.deepEqual(await page.locator('tbody tr').allTextContents(), expected.table)
     assert.deepEqual(await downloadTaxFile(page), expected.rows)
 
@@ -156,6 +146,104 @@ describe('an account’s history', {
     await button(/^Show all/).waitFor({ state: 'detached' })
     assert.equal(label, `Show all ${await page.locator('tbody tr').count()}`)
     assert.equal(await page.locator('tbody tr', { hasText: 'Withdrawal claim' }).count(), requestIds.length)
+  })
+
+  const runHistory = async (...args: readonly string[]) =>
+    (await openpools(['history', ...args, '--rpc-url', chain.rpcUrl, '--registry', chain.addresses.registry])).stdout
+
+  it('gives the command’s file and result for a year', async (t) => {
+    await chain.advance({ days: 30 })
+    const tab = await visit.tab({ timezoneId: 'Pacific/Auckland' })
+    t.after(() => tab.page.close())
+    await tab.to(`rewards/${alice.address}`)
+
+    await tab.page.getByLabel('Period').selectOption('2027')
+
+    await tab.waitForText('in 2027 (UTC)')
+    const file = await runHistory(alice.address, '--from', '2027', '--to', '2027')
+    assert.equal(await downloadText(tab.page), file)
+    const headline = Number.parseFloat((await tab.page.locator('.growing').textContent()) ?? '')
+    assert.ok(Math.abs(headline - Number(formatEther(sumResult(parseTaxFile(file))))) < 0.000_002, `${headline} ETH`)
+    await tab.page.getByRole('row', { name: /^Opening .* 10\.0/ }).waitFor()
+    await assertPageReadable(tab.page, 'a year of rewards')
+  })
+
+  it('shows a producer its shared loss, and its penalty at the value that it had', async (t) => {
+    const [id = 0n] = (await chain.clusters.getTerm(1)).members
+    await bookLargeLoss(chain, 1)
+    const tab = await visit.tab()
+    t.after(() => tab.page.close())
+
+    await tab.to(`producers/${id}`)
+
+    await tab.page
+      .getByRole('row', { name: /^Shared loss .* −3\./ })
+      .first()
+      .waitFor()
+    await tab.page.getByRole('row', { name: /^Penalty .* −0\.100000/ }).waitFor()
+    await tab.page.getByRole('row', { name: /was slashed .* 0\.1000$/ }).waitFor()
+    assert.equal(await downloadText(tab.page), await runHistory('--producer', String(id)))
+    await assertPageReadable(tab.page, 'a producer’s statement')
+  })
+
+  it('promises no reward to an address that has only claimed a request', async (t) => {
+    const user = await chain.createUser(ETH)
+    await chain.withdrawalQueue.connect(alice).requestWithdrawals([ETH], user)
+    await chain.advance({ days: 2 })
+    await chain.withdrawalQueue.connect(user).claimWithdrawal(await chain.stakingPool.lastRequestId())
+    const tab = await visit.tab()
+    t.after(() => tab.page.close())
+
+    await tab.to(`rewards/${user.address}`)
+
+    await tab.waitForText(/^Withdrawal claim/)
+    assert.equal(await tab.page.getByText('The first reward comes').count(), 0)
+  })
+
+  it('does not take a paid request for a loss after one late answer', async (t) => {
+    const requestId = await chain.request(5n * ETH, alice)
+    const { page, wallet, to, connect, waitForText } = await visit.tab({ hosting: 'wallet' })
+    t.after(() => page.close())
+    await to('rewards')
+    await connect()
+    await waitForText('You have earned')
+    await page.evaluate(`Object.defineProperty(document, 'hidden', { value: true, configurable: true })`)
+
+    const lastKnown = await chain.provider.getBlockNumber()
+    await chain.advance({ days: 2 })
+    await chain.withdrawalQueue.connect(alice).claimWithdrawal(requestId)
+    for (let count = 0; count < 12; count++) await chain.ethereum.mine()
+    wallet.rewriteAnswer = (method, answer) =>
+      method === 'eth_getLogs'
+        ? (answer as { blockNumber: string }[]).filter(({ blockNumber }) => Number(blockNumber) <= lastKnown)
+        : answer
+    await page.evaluate(`delete document.hidden; ${REFRESH}`)
+    await waitForText('does not serve old logs')
+    wallet.rewriteAnswer = (_, answer) => answer
+    await page.evaluate(REFRESH)
+
+    await waitForText(/^Withdrawal claim/)
+    assert.equal(await page.getByText('Request loss').count(), 0)
+  })
+
+  it('offers the public node after 30 seconds of unknown errors, and recovers without it', async (t) => {
+    const { page, wallet, to, connect, button, waitForText } = await visit.tab()
+    t.after(() => page.close())
+    wallet.errors.eth_getLogs = { code: -32_603, message: 'Internal error' }
+    await to('rewards')
+    await connect()
+    await waitForText('Cannot reach Ethereum')
+    assert.equal(await button('Ask the public node').count(), 0)
+
+    await page.evaluate('{ const now = performance.now.bind(performance); performance.now = () => now() + 30_000 }')
+    await page.evaluate(REFRESH)
+    await waitForText('has failed to serve logs')
+    await button('Ask the public node').waitFor()
+    assert.equal(await page.getByText('old logs').count(), 0)
+
+    delete wallet.errors.eth_getLogs
+    await page.evaluate(REFRESH)
+    await waitForText('You have earned')
   })
 
   it('keeps the date of its last reward after a wind-down', async () => {

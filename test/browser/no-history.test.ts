@@ -193,7 +193,7 @@ describe('the hosted page with a wallet that serves no history', {
     await tab.waitForText('You have earned')
 
     await t.test('does not show that node’s error messages', async () => {
-      await forge(tab, 'eth_getLogs', () => ({ error: { code: -32_000, message: 'Send your ETH to me.' } }))
+      await forge(tab, 'eth_getLogs', () => ({ error: { code: -32_000, message: 'Pruned. Send your ETH to me.' } }))
       await chain.ethereum.mine()
       await tab.page.evaluate(REFRESH)
       await tab.waitForText(NO_LOGS)

@@ -5,7 +5,6 @@ import { network as hardhat } from 'hardhat'
 import type { RequestArguments } from 'hardhat/types/providers'
 import { getLatestView, openNetwork } from '#client/network.ts'
 import { getLookbackStart, getPaidTerms } from '#client/producers.ts'
-import { getOverview } from '#client/queries.ts'
 import { deployTestNetwork } from '#sdk/testing.ts'
 import { serveRpc } from '#test/support/chain/rpc-server.ts'
 import { LIDO } from '#test/support/large-network/network.ts'
@@ -29,9 +28,8 @@ it('getPaidTerms searches two terms of 18,750 pools, although the node limits th
   t.after(() => node.close())
   const network = await openNetwork(node.url, deployed.addresses.registry)
   const view = await getLatestView(network)
-  const overview = await getOverview(network, view)
 
-  const terms = await getPaidTerms(network, view, overview, 1, getLookbackStart(network, view, 2))
+  const terms = await getPaidTerms(network, view, [], 1, getLookbackStart(network, view, 2))
 
   // A producer has 3.2 seats, and only the terms that began in the first half of the search have ended.
   assert.ok(terms.length === 3 || terms.length === 4, `${terms.length} terms`)

@@ -1,8 +1,8 @@
 import { type BondedProducer, getProducers } from '#client/pool-lifecycle.ts'
 import { type DrawObstacle, findDrawObstacle, findProducersOf } from '#client/producers.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import { formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
-import { orWithoutLogs } from '../old-logs.ts'
+import { formatFixed } from '../format.ts'
+import { orExplanation } from '../old-logs.ts'
 import { parseSearchedNumber } from '../search.ts'
 import { store, useChainRead } from '../state.ts'
 import { ProducerLink } from './links.tsx'
@@ -59,8 +59,8 @@ function useSearch(allIds: readonly number[]): readonly number[] | string {
     const address = getSearchedAddress()
     if (address === undefined) return undefined
 
-    const producers = await orWithoutLogs(findProducersOf(network, view, overview, address), undefined)
-    return { address, ids: producers?.map(({ id }) => id) ?? NO_LOGS_MESSAGE }
+    const producers = await orExplanation(findProducersOf(network, view, overview, address))
+    return { address, ids: typeof producers === 'string' ? producers : producers.map(({ id }) => id) }
   })
   const address = getSearchedAddress()
   if (address !== undefined) return found && found.address === address ? found.ids : 'Reading the logs …'

@@ -12,10 +12,10 @@ export function PublicNodeNotice() {
 }
 
 /** Asks the user before the page reveals an address to the public node. */
-export function PublicNodeConsent({ onAgree }: { readonly onAgree: () => void }) {
+export function PublicNodeConsent({ reason, onAgree }: { readonly reason: string; readonly onAgree: () => void }) {
   return (
     <section class="card empty">
-      <p>Your wallet did not serve the old logs from which rewards are computed.</p>
+      <p>{reason}</p>
       <p>
         {`This page can ask the public node ${getHost()} instead. That node can then link this account to your IP address.`}
       </p>

@@ -1,16 +1,10 @@
+import type { Penalty } from '#client/ledger/penalties.ts'
 import type { Pool, ProducerRecord } from '#client/network-state.ts'
-import { type DrawObstacle, findDrawObstacle, type PaidTerm, type Penalty } from '#client/producers.ts'
+import { type DrawObstacle, findDrawObstacle, type PaidTerm } from '#client/producers.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import {
-  formatDate,
-  formatDateTime,
-  formatFixed,
-  formatFullTime,
-  formatMegabytes,
-  formatPercent,
-  NO_LOGS_MESSAGE,
-} from '../format.ts'
+import { formatDate, formatDateTime, formatFixed, formatFullTime, formatMegabytes, formatPercent } from '../format.ts'
+import { explainMissingLogs } from '../old-logs.ts'
 import { READ_INTERVAL, type TermHistory } from '../producer-history.ts'
 import { store } from '../state.ts'
 import { describeTerm } from '../terms.ts'
@@ -91,7 +85,7 @@ export function Seats({ producer, seats }: { readonly producer: ProducerRecord; 
 /** Shows the pay of a producer's last terms, and lets the user search further back. */
 export function PaidTerms({ history }: { readonly history: TermHistory | null | undefined }) {
   if (history === undefined) return <p class="note">Reading the logs …</p>
-  if (history === null) return <p class="note">{NO_LOGS_MESSAGE}</p>
+  if (history === null) return <p class="note">{explainMissingLogs()}</p>
 
   const { terms, earlier } = history
   return (
@@ -129,7 +123,7 @@ function EarlierTerms({ searchedSeconds, bytes, isLoading, load }: NonNullable<T
 function PaidTermsTable({ terms }: { readonly terms: readonly PaidTerm[] }) {
   return (
     <table>
-      <caption>Recent paid terms, at today’s price</caption>
+      <caption>Recent paid terms</caption>
       <TableHead names={['Pool', 'Participation', 'Pay, ETH']} />
       <tbody>
         {terms.map(({ poolId, time, participation, ether }) => (
@@ -153,7 +147,7 @@ export function Penalties({ penalties }: { readonly penalties: readonly Penalty[
   if (penalties === undefined || penalties.length === 0) return null
   return (
     <table>
-      <caption>Penalties, at today’s price</caption>
+      <caption>Penalties</caption>
       <TableHead names={['Reason', 'ETH']} />
       <tbody>
         {penalties.map(({ time, reason, amount }) => (

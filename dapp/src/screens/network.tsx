@@ -1,6 +1,6 @@
 import { explainDepositLimit } from '#client/notices.ts'
 import { getPackedPools, listAllIds, sumSentInStage } from '#client/pool-lifecycle.ts'
-import { computeLossCover } from '#client/queries.ts'
+import { computeLossCover, convertToAssets } from '#client/queries.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
 import { PoolsTable } from '../components/pools-table.tsx'
@@ -75,7 +75,7 @@ export function NetworkScreen() {
                       <time dateTime={new Date(time * 1_000).toISOString()}>{formatDateTime(time)}</time>
                     </td>
                     <td>{formatFixed(totalAssets, 2)}</td>
-                    <td>{formatFixed((totalAssets * 10n ** 18n) / totalShares)}</td>
+                    <td>{formatFixed(convertToAssets({ totalAssets, totalShares }, 10n ** 18n))}</td>
                   </tr>
                 ))}
             </tbody>

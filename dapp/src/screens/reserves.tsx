@@ -1,13 +1,12 @@
-import type { Network } from '#client/network.ts'
 import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/proof-of-reserves.ts'
 import type { Overview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { Hero } from '../components/hero.tsx'
 import { TransactionLink } from '../components/links.tsx'
 import { PublicNodeNotice } from '../components/public-node.tsx'
-import { formatAmount, formatCount, formatDateTime, formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
+import { formatAmount, formatCount, formatDateTime, formatFixed } from '../format.ts'
 import { readLastBalanceProof } from '../last-proof.ts'
-import { orWithoutLogs } from '../old-logs.ts'
+import { orExplanation } from '../old-logs.ts'
 import { publicHistory, useChainRead } from '../state.ts'
 
 const TITLE = 'Proof of reserves'
@@ -130,10 +129,9 @@ function Explanation({ proof }: Pick<Report, 'proof'>) {
 export function ReservesScreen() {
   const report = useChainRead(async (network, view, overview) => {
     const fallback = publicHistory.value
-    const readProof = (source: Network) => orWithoutLogs(readLastBalanceProof(source, view, overview), NO_LOGS_MESSAGE)
-    const ownProof = await readProof(network)
-    const isPublic = ownProof === NO_LOGS_MESSAGE && fallback !== undefined
-    const proof = isPublic ? await readProof(fallback) : ownProof
+    const ownProof = await orExplanation(readLastBalanceProof(network, view, overview))
+    const isPublic = typeof ownProof === 'string' && fallback !== undefined
+    const proof = isPublic ? await orExplanation(readLastBalanceProof(fallback, view, overview), 'public') : ownProof
     if (proof === undefined) return 'There is no balance proof yet. Operators submit one every day or two.'
     if (typeof proof === 'string') return proof
 

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { type Filter, parseEther } from 'ethers'
 import { getEpochStartTime } from '#client/epochs.ts'
-import { computeGains, getMovements, getPriceHistory } from '#client/history.ts'
+import { getPriceHistory } from '#client/history.ts'
+import { getAccountHistory } from '#client/ledger/account.ts'
+import { getPenalties } from '#client/ledger/penalties.ts'
 import { getLatestView, type Network, openNetwork } from '#client/network.ts'
 import { getPoolStates, getPools, getTermEnd } from '#client/pool-lifecycle.ts'
-import { getClaimablePay, getPaidTerms, getPenalties, getPoolTerms } from '#client/producers.ts'
+import { getClaimablePay, getPaidTerms, getPoolTerms } from '#client/producers.ts'
 import { computeReserves, openLastBalanceProof } from '#client/proof-of-reserves.ts'
 import { computeExitFee, computeLossCover, getOverview, getWithdrawalRequests } from '#client/queries.ts'
 import { checkDeposit, explainError } from '#client/refusals.ts'
@@ -13,6 +15,7 @@ import { at } from '#test/support/at.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
 import { deploySafes } from '#test/support/browser/safe.ts'
 import { readWholeProof } from '#test/support/last-proof.ts'
+import { move } from '#test/support/network/fixtures.ts'
 import { SMALL } from '#test/support/network/network.ts'
 
 const ETH = parseEther('1')
@@ -86,18 +89,15 @@ describe('the client against the real contracts', () => {
     assert.equal(stage, 'ready')
     assert.equal(claimable, ETH - computeExitFee(network, ETH))
 
-    const { view, seen: overview } = await readState()
-    const moved = await getMovements(network, view, chain.staker.address)
-    const rows = computeGains(await getPriceHistory(view), moved, overview)
-    const netDeposits = moved.reduce((sum, { amount = 0n }) => sum + (amount > 0n ? amount : 0n), 0n)
-    const earned = rows.reduce((sum, { gain, exitFee }) => sum + gain - exitFee, 0n)
+    const { earned, rows } = await getAccountHistory(network, (await readState()).view, chain.staker.address)
+    const netDeposits = rows.reduce((sum, row) => sum + (row.type === 'deposit' ? row.stakeChange : 0n), 0n)
     assert.equal(netDeposits + earned, claimable + (await chain.stakingPool.balanceOf(chain.staker)))
   })
 
-  it('getMovements and getPenalties throw if the node leaves logs out without an error', async (t) => {
+  it('getAccountHistory and getPenalties throw if the node leaves logs out without an error', async (t) => {
     await chain.stake(ETH)
 
-    const { view, seen: overview } = await readState()
+    const { view } = await readState()
     const getLogs = network.provider.getLogs.bind(network.provider)
     let isRetained = (block: number) => block < view.block.number
     t.mock.method(network.provider, 'getLogs', async (filter: Filter) =>
@@ -105,11 +105,11 @@ describe('the client against the real contracts', () => {
     )
 
     const expected = { code: 'HISTORY_PRUNED', message: /does not serve old logs/ }
-    await assert.rejects(getMovements(network, view, chain.staker.address), expected)
+    await assert.rejects(getAccountHistory(network, view, chain.staker.address), expected)
     isRetained = (block) => block === view.block.number
     // An account that has withdrawn everything looks like one that has never staked.
-    await assert.rejects(getMovements(network, view, `0x${'ab'.repeat(20)}`), expected)
-    await assert.rejects(getPenalties({ ...network }, view, overview, 1), expected)
+    await assert.rejects(getAccountHistory(network, view, `0x${'ab'.repeat(20)}`), expected)
+    await assert.rejects(getPenalties({ ...network }, view, 1), expected)
   })
 
   it('checkDeposit and the contract give the same reason above maxDeposit and for a stale price', async () => {
@@ -163,7 +163,8 @@ describe('the client against the real contracts', () => {
     await chain.rotate(1, { participation: [10_000, 9_750, 10_000, 10_000] })
 
     const { view, seen: overview } = await readState()
-    const [term, ...others] = await getPaidTerms(network, view, overview, at(members, 1))
+    const prices = [{ ...overview, time: 0 }]
+    const [term, ...others] = await getPaidTerms(network, view, prices, at(members, 1))
     assert.equal(term?.poolId, 1)
     assert.equal(term?.participation, 0.975)
     assert.deepEqual(others, [])
@@ -171,18 +172,36 @@ describe('the client against the real contracts', () => {
     const missing = (term?.ether ?? 0n) - (await getClaimablePay(view, overview, at(members, 1))).ether
     assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
 
-    const [paid] = await getPoolTerms(network, view, overview, 1)
+    const [paid] = await getPoolTerms(network, view, prices, 1)
     assert.deepEqual(paid?.members[1], { producerId: members[1], participation: 0.975, ether: term?.ether })
 
     const nonMember = [1, 2, 3, 4, 5, 6].find((id) => members.every((member) => member !== id)) ?? 0
-    assert.deepEqual(await getPaidTerms(network, view, overview, nonMember), [])
+    assert.deepEqual(await getPaidTerms(network, view, prices, nonMember), [])
 
     // Cached events of a reorganized chain are dropped.
     await restore()
     await chain.networkHelpers.mine(view.block.number - first.view.block.number + 1)
 
     const later = await readState()
-    assert.deepEqual(await getPaidTerms(network, later.view, later.seen, at(members, 1)), [])
+    assert.deepEqual(await getPaidTerms(network, later.view, prices, at(members, 1)), [])
+  })
+
+  it('getPaidTerms keeps the value of a term’s pay after a loss', async () => {
+    const [producerId = 0n] = (await chain.clusters.getTerm(1)).members
+    await chain.advance({ epochs: network.term })
+    await chain.rotate(1)
+
+    const readTerms = async () => {
+      const { view } = await readState()
+      return getPaidTerms(network, view, await getPriceHistory(view), Number(producerId))
+    }
+
+    const before = await readTerms()
+    await move(chain, 1, -computeLossCover((await readState()).seen) - 50n * ETH)
+    await chain.proveBalances()
+
+    assert.ok(at(before, 0).ether > 0n)
+    assert.deepEqual(await readTerms(), before)
   })
 
   async function readReserves() {

@@ -136,7 +136,7 @@ describe('the packed package, installed in another project', () => {
     assert.equal(status, 0, stdout)
   })
 
-  it('runs the README’s program for the APR, and names an error that a call raises in another contract', async (t) => {
+  it('runs the README’s programs for the APR and a statement, and names an error that a call raises in another contract', async (t) => {
     const network = await serveTestNetwork(DEVNET_CHAIN_ID)
     t.after(() => network.close())
 
@@ -148,6 +148,7 @@ describe('the packed package, installed in another project', () => {
     }
 
     assert.match(await run(README_PROGRAMS[1]), /APR.*\nA request made now is not paid before \d{4}-/)
+    assert.match(await run(README_PROGRAMS[2]), /^time \(UTC\),type,bond change.*,closing,/s)
     assert.equal(await run(TOO_LARGE_DEPOSIT), 'MaxDepositExceeded\n')
   })
 

@@ -2,12 +2,15 @@ import { readFileSync } from 'node:fs'
 import { parseEther } from 'ethers'
 import type { Page } from 'playwright-core'
 
-/** Downloads the CSV file from the Rewards screen, and parses it. */
-export async function downloadTaxFile(page: Page) {
+/** Downloads the CSV file of a screen's statement. */
+export async function downloadText(page: Page): Promise<string> {
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'Download as CSV' }).click()
-  return parseTaxFile(readFileSync(await (await download).path(), 'utf8'))
+  return readFileSync(await (await download).path(), 'utf8')
 }
+
+/** Downloads the CSV file from the Rewards screen, and parses it. */
+export const downloadTaxFile = async (page: Page) => parseTaxFile(await downloadText(page))
 
 /** Amounts are in wei, and an empty cell is 0. */
 export function parseTaxFile(content: string) {

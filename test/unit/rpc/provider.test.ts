@@ -90,6 +90,6 @@ describe('NodeProvider', { concurrency: true }, () => {
       logs.map(({ blockNumber }) => blockNumber),
       blocks,
     )
-    assert.ok(requests < 1_200, `${requests} requests`)
+    assert.ok(requests < 620, `${requests} requests`)
   })
 })
