@@ -12,7 +12,9 @@ export type Amounts = {
 }
 
 const FORWARDED_DUTIES = ['attestation', 'sync-message', 'none'] as const
+const HISTORY_DAYS = [365, 3_650] as const
 const SMOKE_SLOTS = 2
+const SMOKE_DAYS = 10
 const SMOKE_STATE = { validators: 10_000, deposits: 1_000, registrations: 1_000 }
 
 /** Each benchmark as a list of runs, so that a result can be printed as soon as it is known. */
@@ -30,6 +32,11 @@ export const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (()
   forwarding: ({ isSmoke }) =>
     FORWARDED_DUTIES.slice(0, isSmoke ? 1 : undefined).map(
       (duty) => async () => (await import('./forwarding.ts')).benchForwarding(duty, isSmoke ? SMOKE_SLOTS : undefined),
+    ),
+  // Building the larger chain takes most of its 15 minutes.
+  history: ({ isSmoke }) =>
+    (isSmoke ? [SMOKE_DAYS] : HISTORY_DAYS).map(
+      (days) => async () => (await import('./history.ts')).benchHistory(days),
     ),
   ceremonies: () => [benchCeremonies],
   // This takes 8 minutes for each epoch, and 2 minutes to start.
