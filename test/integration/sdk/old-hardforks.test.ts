@@ -39,16 +39,20 @@ describe('openTestNetwork on a fork', () => {
   })
   after(() => source.close())
 
-  async function openWith(t: TestContext, hardfork: string) {
+  async function openWith(t: TestContext, hardfork: string, registry: string = source.addresses.registry) {
     const blockNumber = await source.provider.getBlockNumber()
     const override = { hardfork, forking: { url: source.url, blockNumber } }
     const fork = await hardhat.create({ network: 'fork', override })
     t.after(() => fork.close())
-    return openTestNetwork(fork.provider, source.addresses.registry)
+    return openTestNetwork(fork.provider, registry)
   }
 
   it('names the setting under a hard fork that cannot read the contracts', async (t) => {
     await assert.rejects(openWith(t, 'london'), NAMES_SETTING)
+  })
+
+  it('blames a wrong registry address under Cancun, not the hard fork', async (t) => {
+    await assert.rejects(openWith(t, 'cancun', source.addresses.stakingPool), { code: 'NO_NETWORK' })
   })
 
   it('books a gain under Cancun, which needs no BLS signature', async (t) => {
