@@ -12,5 +12,7 @@ if (name === 'signer' && !args.includes('--help') && !args.includes('-h')) {
   const { createProgram } = await import('./program.ts')
   const { runProgram } = await import('./support/run-program.ts')
   const { withSettings } = await import('./support/settings.ts')
+  const { findJsonFlag, reportProcessFailures } = await import('./support/failure.ts')
+  reportProcessFailures(findJsonFlag(process.argv.slice(2)))
   await runProgram(withSettings(createProgram()))
 }

@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { getVersion } from '#operator/app/version.ts'
 import { deployCommand, verifyCommand } from './deployer/commands.ts'
 import { addBondCommand } from './producer/add-bond/command.ts'
+import { changeOwnerCommand } from './producer/change-owner/command.ts'
 import { collectCommand } from './producer/collect/command.ts'
 import { doctorCommand } from './producer/doctor/command.ts'
 import { initCommand } from './producer/init/command.ts'
@@ -44,7 +45,7 @@ export function createProgram(): Command {
   const keyCommands = [restoreCommand(), replacePeerKeyCommand(), slashingProtectionCommand()]
   const groups = {
     'For stakers:': createStakerCommands(),
-    'For producers:': [...operatorCommands, addBondCommand(), collectCommand(), leaveCommand()],
+    'For producers:': [...operatorCommands, addBondCommand(), collectCommand(), changeOwnerCommand(), leaveCommand()],
     'For producers’ keys:': [...keyCommands, signerCommand()],
     'For anyone:': [verifyCommand(), ...createAccountCommands(), deployCommand()],
   }

@@ -6,7 +6,7 @@ import { assertParametersFitChain, listNetworksFor, readParameters, readParamete
 import { type Differences, findDifferences } from '#deploy/verify/differences.ts'
 import { formatConstants } from '#deploy/verify/parameters.ts'
 import { type Verification, type VerifiedContract, verifyDeployment } from '#deploy/verify/verify.ts'
-import { print } from '../support/print.ts'
+import { printResult } from '../support/print.ts'
 
 type Flags = {
   readonly rpcUrl: string
@@ -39,8 +39,7 @@ export async function verify(flags: Flags): Promise<void> {
     const clock = verification.contracts.find(({ name }) => name === 'clock')?.address ?? ''
     // Only a verified clock contract is queried: an unknown one could return anything.
     const clockSource = faults.length === 0 ? await readClockSource(provider, clock) : undefined
-    print({
-      json: flags.json === true,
+    printResult('verify', flags, {
       text: [
         ...formatReport(verification, differences),
         ...(clockSource === undefined ? [] : ['', describeClockSource(clockSource, clock), verdict]),

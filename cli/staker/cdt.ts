@@ -7,12 +7,12 @@ import { checkCdtLock } from '#client/refusals.ts'
 import { formatEth, formatExactEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
 import { StakerError } from '#upkeep/staker/account.ts'
+import { printResult } from '../support/print.ts'
 import {
   confirmAndSend,
   connect,
   connectAccount,
   connectLeavingAccount,
-  printResult,
   type ReadFlags,
   resolveAddress,
   type WalletFlags,
@@ -31,13 +31,14 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
     )
 
   const refusal = checkCdtLock(amount)
-  if (refusal !== undefined) throw new StakerError('REFUSED', refusal)
+  if (refusal !== undefined) throw new StakerError('LOCK_TOO_SMALL', refusal)
 
   const summary = [
     `Lock ${formatExactEth(amount)} CDT. You receive a share of the fee. ${explainCdtLock(network)}`,
     ...(await readWarnings(network, await getOverview(network, view))).map(formatWarning),
   ]
   await confirmAndSend(
+    'cdt lock',
     flags,
     account,
     { summary, transactions: lockCdt(network, amount), hasDependentTransaction: true },
@@ -57,10 +58,8 @@ async function readPositions(network: Network, address: string): Promise<readonl
 export async function showEarned(owner: Address | undefined, flags: ReadFlags): Promise<void> {
   const address = await resolveAddress(owner, flags)
   const positions = await readPositions(await connect(flags), address)
-  printResult(flags, positions.length === 0 ? `${address} has locked no CDT` : positions.map(formatPosition), {
-    address,
-    positions,
-  })
+  const text = positions.length === 0 ? [`${address} has locked no CDT`] : positions.map(formatPosition)
+  printResult('cdt earned', flags, { text, data: { address, positions } })
 }
 
 const formatPosition = ({ id, amount, earned, unlockableAt }: CdtPosition): string =>
@@ -79,6 +78,7 @@ export async function claim(positionId: bigint, flags: WalletFlags): Promise<voi
     `Claim what position ${positionId} has earned. You receive ${await describeEarnings(account, positionId)}.`,
   ]
   await confirmAndSend(
+    'cdt claim',
     flags,
     account,
     { summary, transactions: [claimCdt(account.network, positionId)] },
@@ -95,7 +95,7 @@ export async function unlock(positionId: bigint, amount: bigint, flags: WalletFl
   const what = `${formatExactEth(amount)} CDT of position ${positionId}`
   const summary = [`Unlock ${what}. You receive them, and ${await describeEarnings(account, positionId)}.`]
   const transactions = [unlockCdt(account.network, positionId, amount)]
-  await confirmAndSend(flags, account, { summary, transactions }, () => ({
+  await confirmAndSend('cdt unlock', flags, account, { summary, transactions }, () => ({
     message: `unlocked ${what}`,
     data: { positionId, amount },
   }))

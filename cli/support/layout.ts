@@ -9,7 +9,13 @@ import { SETTINGS_FILE } from '#operator/app/settings-file.ts'
 import { parsePath } from './arguments.ts'
 import { confirm } from './confirm.ts'
 import { assertSafeForRoot, LayoutError } from './service-paths.ts'
-import { becomeSignerUser, isDetachedFromRoot, startSignerUserProcess, toPlainText } from './signer-user.ts'
+import {
+  becomeSignerUser,
+  createExitError,
+  isDetachedFromRoot,
+  startSignerUserProcess,
+  toPlainText,
+} from './signer-user.ts'
 
 /**
  * Commands that need nothing of root's, and run as the signer's user from their start. `restore` does so a little
@@ -28,7 +34,7 @@ const SUDO_COMMANDS = [
   'slashing-protection',
 ]
 /** Commands that need them to find the producer, unless --producer names it. */
-const PRODUCER_COMMANDS = ['leave', 'add-bond']
+const PRODUCER_COMMANDS = ['leave', 'add-bond', 'change-owner']
 /** Paths of the installation that root only passes on to the signer's user. */
 const SIGNER_PATHS = ['dataDir', 'passwordFile', 'backupDir']
 /** Commands that check their paths themselves, because they also repair them or hand them over. */
@@ -114,7 +120,8 @@ export async function continueAsSignerUser(flags: { readonly yes?: true }, prepa
 function relayCommand(flags: { readonly yes?: true }): Promise<number> {
   const child = startSignerUserProcess(process.argv.slice(1), process.env)
   return new Promise((resolve, reject) => {
-    child.once('error', reject).once('close', (status) => resolve(status ?? 1))
+    child.once('error', reject)
+    child.once('close', (status, signal) => (status === null ? reject(createExitError(signal)) : resolve(status)))
     child.on('message', (summary) => {
       const lines = [summary].flat().map((line) => toPlainText(String(line)))
       confirm(lines, flags).then(() => child.send('yes'), reject)

@@ -2,6 +2,7 @@
 import '#operator/app/unix-process.ts'
 import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
 import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import { getFileErrorCode } from './failure.ts'
 import { becomeSignerUser, type Call, type Reply } from './signer-user.ts'
 
 async function answer({ module, name, input }: Call): Promise<Reply> {
@@ -10,7 +11,7 @@ async function answer({ module, name, input }: Call): Promise<Reply> {
     becomeSignerUser()
     return { result: await task(input) }
   } catch (error) {
-    const code = error instanceof OpenPoolsError ? error.code : 'FAILED'
+    const code = error instanceof OpenPoolsError ? error.code : (getFileErrorCode(error) ?? 'UNKNOWN')
     return { code, message: describeFileError(error) ?? getErrorMessage(error) }
   }
 }

@@ -8,9 +8,14 @@ import { fileURLToPath } from 'node:url'
 import { OpenPoolsError } from '#common/errors.ts'
 import { isInstalledDataDir, isRoot, SIGNER_USER } from '#operator/app/layout.ts'
 import { hasTerminal } from '#operator/app/unix-process.ts'
+import { CommandError } from './failure.ts'
 
 /** An error in the process of the signer's user. It has the code of the original error, if that had one. */
 class SignerUserError extends OpenPoolsError {}
+
+/** Creates the error for a process of the signer's user that has ended without saying why. */
+export const createExitError = (signalOrStatus: string | number | null): CommandError =>
+  new CommandError('KEYS_PROCESS_FAILED', `the process that opens the keys exited (${signalOrStatus}): try again`)
 
 export type Call = { readonly module: string; readonly name: string; readonly input: unknown }
 export type Reply = { readonly result: unknown } | { readonly code: string; readonly message: string }
@@ -136,9 +141,7 @@ export async function callAsSignerUser<Input, Result>(
   const child = startSignerUserProcess([fileURLToPath(new URL('signer-user-main.ts', import.meta.url))])
   const reply = await new Promise<Reply>((resolve, reject) => {
     child.once('message', resolve).once('error', reject)
-    child.once('close', (status, signal) =>
-      reject(new SignerUserError('FAILED', `the process that opens the keys exited (${signal ?? status}): try again`)),
-    )
+    child.once('close', (status, signal) => reject(createExitError(signal ?? status)))
     child.send({ module, name: task.name, input } satisfies Call)
   }).finally(() => child.kill('SIGKILL'))
   if ('result' in reply) return reply.result as Result

@@ -17,3 +17,6 @@ export function renderPage(blocks: readonly string[]): string {
 function escapeCell(text: string): string {
   return text.replaceAll('|', '\\|').replace(/\s+/g, ' ').trim()
 }
+
+/** Gives a code its own heading, which the website's search finds and which others can link to. */
+export const renderCodeHeading = (code: string, level: number): string => `${'#'.repeat(level)} \`${code}\``

@@ -1,14 +1,14 @@
-import { globSync, readFileSync } from 'node:fs'
-import type { Command, Option } from 'commander'
+import { readFileSync } from 'node:fs'
 import { Registry } from 'prom-client'
-import { createProgram } from '#cli/program.ts'
 import { BLAME_LABELS } from '#client/operator/answers.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
 import { FINDINGS } from '#operator/app/health/findings.ts'
 import { createMetrics } from '#operator/app/metrics.ts'
 import { renderEconomicsFiles } from '../economics/page.ts'
+import { renderCommandsPage } from './commands.ts'
 import { renderContractFiles } from './contracts.ts'
-import { GENERATED_NOTICE, renderPage, renderTable } from './markdown.ts'
+import { renderErrorsPage } from './errors.ts'
+import { GENERATED_NOTICE, renderCodeHeading, renderPage, renderTable } from './markdown.ts'
 import { renderPackageApiFiles } from './package-api.ts'
 import { renderParametersPage } from './parameters.ts'
 
@@ -35,9 +35,6 @@ function renderGasPage(): string {
     'What each call costs on our test chains, which have Prague’s rules. [A real deployment pays Glamsterdam’s costs](../gas.md).'
   return renderPage(['# Measured gas', `${about} ${GENERATED_NOTICE}`, renderTable(['call', 'gas'], rows)])
 }
-
-/** Gives a code its own heading, which the website's search finds and which others can link to. */
-const renderCodeHeading = (code: string, level: number): string => `${'#'.repeat(level)} \`${code}\``
 
 const renderFacts = (facts: Readonly<Record<string, string>>): string =>
   Object.entries(facts)
@@ -70,45 +67,6 @@ function renderMissedDutiesPage(): string {
   return renderPage(['# Why a duty was missed', `${about} ${GENERATED_NOTICE}`, ...sections])
 }
 
-/** Lists each command with its arguments and flags, as `--help` does. */
-function renderCommandsPage(): string {
-  const about = 'In a clone the program is `./openpools`.'
-  return renderPage(['# Commands', `${about} ${GENERATED_NOTICE}`, ...renderCommand(createProgram(), 'openpools', 2)])
-}
-
-function renderCommand(command: Command, name: string, level: number): readonly string[] {
-  const positionals = command.registeredArguments.map((argument) => [
-    argument.required ? `\`<${argument.name()}>\`` : `\`[${argument.name()}]\``,
-    argument.description,
-    describeDefault({ ...argument, mandatory: argument.required }),
-  ])
-  const flags = command.options
-    .filter(({ hidden }) => !hidden)
-    .map((option) => [`\`${option.flags}\``, describeOption(option), describeDefault(option)])
-  const rows = [...positionals, ...flags]
-  return [
-    `${'#'.repeat(level)} ${name}`,
-    command.description(),
-    ...(rows.length === 0 ? [] : [renderTable(['argument', 'meaning', 'default'], rows)]),
-    ...command.commands.flatMap((subcommand) => renderCommand(subcommand, `${name} ${subcommand.name()}`, 3)),
-  ]
-}
-
-function describeOption({ description, argChoices, envVar }: Option): string {
-  const choices = argChoices === undefined ? '' : `: ${argChoices.join(', ')}`
-  const variable = envVar === undefined ? '' : ` (env: \`${envVar}\`)`
-  return description + choices + variable
-}
-
-function describeDefault({
-  mandatory,
-  defaultValue,
-  defaultValueDescription,
-}: Pick<Option, 'mandatory' | 'defaultValue' | 'defaultValueDescription'>): string {
-  if (defaultValue !== undefined) return `\`${defaultValueDescription ?? String(defaultValue)}\``
-  return mandatory ? 'required' : ''
-}
-
 async function renderMetricsPage(): Promise<string> {
   const registry = new Registry()
   createMetrics(registry)
@@ -125,71 +83,4 @@ async function renderMetricsPage(): Promise<string> {
     `${about} ${GENERATED_NOTICE}`,
     renderTable(['metric', 'type', 'labels', 'meaning'], rows),
   ])
-}
-
-/**
- * Lists the codes of all errors, from the comments of their classes.
- * @throws Error if a code has no explanation.
- */
-function renderErrorsPage(): string {
-  const classes = globSync('{lib,operator,deploy,cli}/**/*.ts').sort().flatMap(parseErrorClasses)
-  const known = new Map(classes.flatMap(({ meanings }) => [...meanings]))
-  const sections = classes
-    .filter(({ meanings }) => meanings.size > 0)
-    .flatMap(({ name, path, about, meanings }) => [
-      `## ${name}`,
-      `${about} [Source](../../${path})`,
-      ...[...meanings].flatMap(([code, meaning]) => [renderCodeHeading(code, 3), toSentence(meaning)]),
-    ])
-
-  for (const { name, codes } of classes) {
-    const unknown = codes.filter((code) => !known.has(code))
-    if (unknown.length > 0) throw new Error(`the comment of ${name} should explain ${unknown.join(', ')}`)
-  }
-
-  const about =
-    'Each error has a code for programs and a message for people. Missed duties have [reasons](missed-duties.md).'
-  return renderPage(['# Error codes', `${about} ${GENERATED_NOTICE}`, ...sections])
-}
-
-/** Turns an item of a comment's list into a sentence. */
-const toSentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1).replace(/\.$/, '')}.`
-
-type ErrorClass = {
-  readonly name: string
-  readonly path: string
-  readonly about: string
-  readonly codes: readonly string[]
-  readonly meanings: ReadonlyMap<string, string>
-}
-
-function parseErrorClasses(path: string): readonly ErrorClass[] {
-  const text = readFileSync(path, 'utf8')
-  const classes = text.matchAll(
-    /(\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n)?(?:export )?class (\w+) extends OpenPoolsError<([^>]+)> \{\}/g,
-  )
-  return [...classes].map(([, comment = '', name = '', type = '']) => {
-    // An indented line continues the list item above it.
-    const lines = comment
-      .replace(/\n \* {3,}/g, ' ')
-      .split('\n')
-      .map((line) => line.replace(/^\/?[* ]+/, ''))
-    const listed = lines.flatMap((line) => {
-      const [, code, meaning] = /^- ([A-Z0-9_]+): (.*)$/.exec(line) ?? []
-      return code === undefined || meaning === undefined ? [] : [[code, meaning] as const]
-    })
-    const about = lines.filter((line) => line !== '' && line !== '/' && !line.startsWith('- ')).join(' ')
-    return { name, path, about, codes: parseCodes(text, type.trim()), meanings: new Map(listed) }
-  })
-}
-
-/** Returns the codes of a union, which is written out or has a name in the same file. */
-function parseCodes(text: string, type: string): readonly string[] {
-  const union =
-    type.startsWith("'") || type.startsWith('|')
-      ? type
-      : (new RegExp(`type ${type} =([^]*?)\\n\\n`).exec(text)?.[1] ?? '')
-  const codes = [...union.matchAll(/'([A-Z0-9_]+)'/g)].map(([, code = '']) => code)
-  if (codes.length === 0) throw new Error(`expected the codes of ${type}`)
-  return codes
 }

@@ -6,6 +6,8 @@ export type CollectRequest = GasCeiling & {
   /** The recipient of the keys' bETH, and with `includeEth` of their ETH. */
   readonly to: Address
   readonly includeEth?: true
+  /** The saved owner. It decides nothing: pay always goes to the owner that the contract has. */
+  readonly owner?: Address
   readonly dataDir: string
   readonly passwordFile: string
   readonly rpcUrl: string

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander'
 import { command } from '#cli/support/command.ts'
 import { confirm, yes } from '#cli/support/confirm.ts'
 import { dataDir, operatorUrl } from '#cli/support/flags.ts'
-import { print } from '#cli/support/print.ts'
+import { printText } from '#cli/support/print.ts'
 import { INSTALLED_DATA_DIR, INSTALLED_SETTINGS } from '#operator/app/layout.ts'
 
 type Flags = { readonly dataDir?: string; readonly url: string; readonly prepare?: true; readonly yes?: true }
@@ -48,7 +48,7 @@ export function installCommand(): Command {
         'Or to create new ones:',
         '  openpools init',
       ]
-      return print({ json: false, text, data: {} })
+      return printText(text)
     }
 
     const warnings = await install({ from: flags.dataDir, approve, readState })
@@ -57,6 +57,6 @@ export function installCommand(): Command {
       'Both services are running. "openpools status" and "sudo journalctl -fu \'openpools*\'" show their state.',
       'From now on, run each command with sudo, and omit --data-dir.',
     ]
-    print({ json: false, text, data: {} })
+    printText(text)
   })
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { command } from '#cli/support/command.ts'
 import { confirm, yes } from '#cli/support/confirm.ts'
 import { dataDir, json, passwordFile } from '#cli/support/flags.ts'
-import { print } from '#cli/support/print.ts'
+import { printResult } from '#cli/support/print.ts'
 
 type Flags = { readonly dataDir: string; readonly passwordFile: string; readonly yes?: true; readonly json?: true }
 
@@ -28,6 +28,6 @@ export function replacePeerKeyCommand(): Command {
       'If it still finds another instance, at a network address that is not yours, register your address with the owner’s wallet: "openpools register --print --owner …".',
       'The signer updates its backup at its next start. Older backups still hold the stolen key, and the recovery phrase still derives it.',
     ]
-    print({ json: flags.json === true, text, data: { peerId } })
+    printResult('replace-peer-key', flags, { text, data: { peerId } })
   })
 }

@@ -11,7 +11,14 @@ import {
   type KeysNetwork,
   UnknownNetworkError,
 } from '#operator/signer/network.ts'
-import { type Chain, type ProducerChoice, readOperators, resolveProducerId, withDeployment } from './producer.ts'
+import {
+  type Chain,
+  type ProducerChoice,
+  readOperators,
+  readRegisteredIds,
+  resolveProducerId,
+  withDeployment,
+} from './producer.ts'
 
 export const NETWORK_FLAGS = '--rpc-url and --registry'
 
@@ -102,4 +109,16 @@ export async function findProducer(chain: Chain, choice: ProducerChoice): Promis
   const { dataDir } = choice
   if (dataDir !== undefined) await checkDataDirNetwork({ dataDir }, getChainNetwork(chain), NETWORK_FLAGS)
   return resolveProducerId(chain, choice)
+}
+
+/**
+ * Returns the id of the chosen producer or, if the choice has no id, those of all registered producers in its directory.
+ * @throws Like `findProducer`.
+ */
+export async function findProducers(chain: Chain, choice: ProducerChoice): Promise<readonly ProducerId[]> {
+  const { dataDir, id } = choice
+  if (dataDir === undefined || id !== undefined) return [await findProducer(chain, choice)]
+
+  await checkDataDirNetwork({ dataDir }, getChainNetwork(chain), NETWORK_FLAGS)
+  return readRegisteredIds(dataDir, chain)
 }

@@ -14,6 +14,11 @@ import { assertBalance } from '#ethereum/transactions/transact.ts'
  * - WOUND_DOWN: the network has ended, so only the whole stake can be taken out: run "openpools rescue all"
  * - NO_ACCOUNT: the command needs an address or a key file
  * - NO_PRICE_HISTORY: nothing was staked, because the node did not return the price history that the warnings need
+ * - LOCK_TOO_SMALL: the amount is below the minimum for locking CDT
+ * - NOT_WOUND_DOWN: the command is only for a network that has ended
+ * - WIND_DOWN_TOO_EARLY: the contracts allow no wind-down yet
+ * - NO_POOL_TO_EXIT: no live pool is left, or none from --first-pool on
+ * - REQUEST_FEE_TOO_HIGH: Ethereum’s fee for an exit request is above --max-request-fee
  */
 export class StakerError extends OpenPoolsError<
   | 'REFUSED'
@@ -23,6 +28,11 @@ export class StakerError extends OpenPoolsError<
   | 'WOUND_DOWN'
   | 'NO_ACCOUNT'
   | 'NO_PRICE_HISTORY'
+  | 'LOCK_TOO_SMALL'
+  | 'NOT_WOUND_DOWN'
+  | 'WIND_DOWN_TOO_EARLY'
+  | 'NO_POOL_TO_EXIT'
+  | 'REQUEST_FEE_TOO_HIGH'
 > {}
 
 /** A staker's account in a network. */

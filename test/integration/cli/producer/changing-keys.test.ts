@@ -68,7 +68,7 @@ for (const [command, listings] of [
             () => {},
           )
         : buildRegistrationTransactions({ ...request, owner: toAddress(owner.address) })
-    await assert.rejects(attempt, { code: 'REFUSED', message: /changed while this command was reading them/ })
+    await assert.rejects(attempt, { code: 'KEYS_CHANGED', message: /changed while this command was reading them/ })
     assert.equal(await chain.provider.getBalance(owner.address), parseEther('100'))
   })
 }

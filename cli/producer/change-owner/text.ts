@@ -1,0 +1,48 @@
+import { getAddress } from 'ethers'
+import { shellQuote } from '#cli/support/arguments.ts'
+import { formatCommand } from '#cli/support/settings.ts'
+import type { Address } from '#common/ids.ts'
+import { formatIds } from '#common/text.ts'
+import type { ChangeOwnerRequest, ProducerOutcome } from './types.ts'
+
+/** The wallet that the user has named, and so the only owner that we may recommend. */
+type Sender = { readonly address: Address; readonly keyFile?: string; readonly passwordFile?: string | undefined }
+
+/** Returns the flags of `init` that save a wallet as the owner. */
+function formatOwnerFlags({ address, keyFile, passwordFile }: Sender): string {
+  if (keyFile === undefined) return `--owner ${getAddress(address)}`
+  const password = passwordFile === undefined ? '' : ` --owner-password-file ${shellQuote(passwordFile)}`
+  return `--owner-key-file ${shellQuote(keyFile)}${password}`
+}
+
+/** Says what comes after an acceptance. */
+export function formatAfterAcceptance({ dataDir }: ChangeOwnerRequest, sender: Sender): readonly string[] {
+  if (dataDir === undefined) return []
+  return ['Next, save the new owner in the settings:', `${formatCommand('init', dataDir)} ${formatOwnerFlags(sender)}`]
+}
+
+/** Says how the producers stand after a step, and what comes next. */
+export function formatOutcome(
+  request: ChangeOwnerRequest,
+  sender: Sender,
+  producers: readonly ProducerOutcome[],
+): readonly string[] {
+  const { step, producer } = request
+  const ids = producers.filter(({ result }) => result !== 'skipped').map(({ producerId }) => producerId)
+  const names = formatIds('producer', ids)
+  const hasSent = producers.some(({ result }) => result === 'sent')
+  const prefix = hasSent ? '' : 'Nothing was sent. '
+
+  if (step.kind === 'accept')
+    return [`${prefix}${getAddress(sender.address)} owns ${names}.`, ...formatAfterAcceptance(request, sender)]
+  if (step.kind !== 'propose') return [`${prefix}No new owner is proposed for ${names}.`]
+
+  const accept = `openpools change-owner --accept${producer.id === undefined ? '' : ` --producer ${producer.id}`}`
+  const address = getAddress(step.newOwner)
+  return [
+    `${prefix}${address} is ${hasSent ? 'proposed as the owner' : 'already the owner, or proposed as the owner,'} of ${names}.`,
+    'A proposal takes effect only once the new owner accepts it, with its key file or from an external wallet:',
+    `  ${accept} --owner-key-file FILE`,
+    `  ${accept} --print --owner ${address}`,
+  ]
+}
