@@ -46,6 +46,7 @@ async function requestWithdrawal(user: Awaited<ReturnType<typeof createUser>>): 
 const CASES: typeof senders = {
   ...senders,
   balance: requestWithdrawal,
+  history: requestWithdrawal,
   requests: requestWithdrawal,
   async 'cdt earned'(user) {
     await senders['cdt claim']?.(user)
@@ -138,6 +139,10 @@ for (const [name, prepare] of Object.entries(CASES)) {
     await t.test('prints its declared JSON', async () => assertDeclared(name, await user.run(`${line} --json`)))
   })
 }
+
+it('history prints its declared JSON for a producer', async () => {
+  assertDeclared('history', await (await createUser()).run('history --producer 1 --json'))
+})
 
 it('balance values bETH and wBondETH together, at the block that it names', async (t) => {
   t.after(restoreChain)
