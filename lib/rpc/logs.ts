@@ -1,6 +1,6 @@
 import type { AbstractProvider, Filter, Log } from 'ethers'
 import { ChainError } from './errors.ts'
-import { isRefusedMethod } from './missing-logs.ts'
+import { lacksLogs, namesLimit } from './missing-logs.ts'
 import { findRpcError } from './revert.ts'
 
 /** A range of blocks, including both ends. */
@@ -16,7 +16,7 @@ const SEARCH_PRECISION = 0.05
  * A node without limits sends more than `readText` accepts.
  */
 export const mayBeTooLarge = (error: unknown): boolean =>
-  (findRpcError(error) !== undefined && !isRefusedMethod(error)) ||
+  (findRpcError(error) !== undefined && (namesLimit(error) || !lacksLogs(error))) ||
   (error instanceof ChainError &&
     (error.code === 'TIMEOUT' || error.data.status === 413 || error.cause instanceof RangeError))
 

@@ -15,13 +15,16 @@ const PRUNED_CODE = 4_444
 const PRUNED_MESSAGES =
   /prun(ed|ing)|\barchiv(e|al)\b|too old|(histor(y|ical)|old|ancient)\b.*(unavailable|expired|not (available|supported|kept))/i
 
+/** Returns whether a node's error speaks of a limit, so that a smaller range may help. */
+export const namesLimit = (thrown: unknown): boolean => /range|limit/i.test(String(findRpcError(thrown)?.message))
+
 /** Returns whether a node or a wallet says that it does not offer a method at all. */
-export function isRefusedMethod(thrown: unknown): boolean {
+function isRefusedMethod(thrown: unknown): boolean {
   if (thrown instanceof ChainError && REFUSED_METHOD_STATUSES.includes(thrown.data.status)) return true
 
   const { code, message } = findRpcError(thrown) ?? {}
   // Some hosted nodes refuse a large range with the code of a missing method.
-  if (isTransient(thrown) || /range|limit/i.test(String(message))) return false
+  if (isTransient(thrown) || namesLimit(thrown)) return false
   return REFUSED_METHOD_CODES.includes(code) || REFUSED_METHOD_MESSAGES.test(String(message))
 }
 
