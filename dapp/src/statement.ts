@@ -75,7 +75,7 @@ export function useStatement<History extends AccountHistory | ProducerHistory>(
 
       const onProgress = (latest: HistoryProgress) => {
         if (!isMounted.current) throw new Error('the screen is closed')
-        progress.value = latest.remaining >= MIN_SHOWN_REQUESTS ? latest : undefined
+        if (latest.remaining >= MIN_SHOWN_REQUESTS || progress.peek() !== undefined) progress.value = latest
       }
 
       const reading = readHistory(network, view, { ...toPeriod(chosen), overview, onProgress })

@@ -207,7 +207,8 @@ describe('the page on a local chain', { skip }, () => {
     await page.evaluate(REFRESH)
 
     await scene.waitForText(/^Bond3\.9\d* ETH/)
-    await page.getByRole('table', { name: 'Penalties, at today’s price' }).waitFor()
+    await page.getByRole('table', { name: 'Penalties' }).waitFor()
+    await page.getByRole('row', { name: /^Penalty .* −0\.1000/ }).waitFor()
   })
 
   it('says how old a screen is if only its own read fails', async (t) => {

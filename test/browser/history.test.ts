@@ -130,13 +130,13 @@ describe('an account’s history', {
     for (const id of requestIds) await chain.withdrawalQueue.connect(alice).claimWithdrawal(id)
 
     const expected = await readRewards()
-    const { page, wallet, to, connect, button, waitForText } = await visit.tab({ hosting: 'wallet' })
+    const { page, wallet, to, connect, button } = await visit.tab({ hosting: 'wallet' })
     t.after(() => page.close())
     wallet.rewriteAnswer = (method, answer) =>
       method === 'eth_getLogs' ? (answer as object[]).map((log) => ({ ...log, blockTimestamp: undefined })) : answer
     await to('rewards')
     await connect()
-    await waitForText('You have earned')
+    await button('Download as CSV').waitFor()
 
     assert.deepEqual(await page.locator('tbody tr').allTextContents(), expected.table)
     assert.deepEqual(await downloadTaxFile(page), expected.rows)

@@ -32,6 +32,7 @@ export type Reader = {
   readonly view: BlockView
   readonly cache: LogCache
   readonly source: LogSource
+  readonly progress: Progress
 }
 
 export type Books = Reader &
@@ -67,6 +68,11 @@ async function readLatestState({ read }: BlockView): Promise<LatestState> {
  */
 export async function openBooks(reader: Reader, { from, until, overview }: HistoryOptions): Promise<Books> {
   const { network, view, cache, source } = reader
+  // Nothing has happened before the deployment, so an earlier time stands for the block before it.
+  const origin = Math.max(0, network.deploymentBlock - 1)
+  // This saves a round trip later, where a failure counts.
+  cache.getHeader(origin).catch(() => undefined)
+
   const [latest, historyLength, logs] = await Promise.all([
     overview?.blockNumber === view.block.number ? overview : readLatestState(view),
     view.read('accounting', 'historyLength'),
@@ -74,8 +80,6 @@ export async function openBooks(reader: Reader, { from, until, overview }: Histo
   ])
   const milestones = toMilestones(source, logs, { ...latest, historyLength })
 
-  // Nothing has happened before the deployment, so an earlier time stands for the block before it.
-  const origin = Math.max(0, network.deploymentBlock - 1)
   const dated = milestones.proofs.flatMap(({ booked }): readonly BlockTime[] => {
     const timestamp = findLogTime(booked)
     return timestamp === undefined ? [] : [{ number: booked.blockNumber, timestamp }]
@@ -120,7 +124,7 @@ export async function readChecked<T>(
     const source = new LogSource({ network, view, cache, progress })
 
     try {
-      const result = await read({ network, view: retryingView, cache, source })
+      const result = await read({ network, view: retryingView, cache, source, progress })
       await assertCanonical(network, view)
       return result
     } catch (error) {

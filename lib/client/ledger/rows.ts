@@ -1,7 +1,7 @@
 // The rows of a history. Amounts are in wei, and a row leaves out the fields that it does not use.
 
 /** The block of a row. */
-type Dated = {
+export type Dated = {
   /** The block's timestamp, in seconds since 1970. */
   readonly time: number
   readonly block: number
@@ -34,6 +34,11 @@ export type AccountEvent =
   | { readonly type: 'wind-down payment'; readonly claimed: bigint; readonly transaction: string }
   | { readonly type: 'request loss' | 'request gain'; readonly transaction: string; readonly requestLoss: bigint }
 
+type UndatedAccountRow =
+  | AccountEvent
+  | { readonly type: 'opening' | 'closing'; readonly stake: bigint }
+  | { readonly type: 'reward'; readonly stakeChange: bigint; readonly stake: bigint }
+
 /** What has happened to a producer in a transaction. */
 export type ProducerEvent =
   | {
@@ -47,12 +52,7 @@ export type ProducerEvent =
  * A row of an account's history, by its `type`. `stake` is its bETH and wBondETH together. `counterparty` is a
  * transfer's other account, a request's owner, or a claim's receiver. A loss of the stake is a negative `reward`.
  */
-export type AccountRow = Dated &
-  (
-    | AccountEvent
-    | { readonly type: 'opening' | 'closing'; readonly stake: bigint }
-    | { readonly type: 'reward'; readonly stakeChange: bigint; readonly stake: bigint }
-  )
+export type AccountRow = Dated & UndatedAccountRow
 
 /** A row of a producer's history, by its `type`. `pay` and `cdt` go to its owner, and do not change the bond. */
 export type ProducerRow = Dated &
@@ -83,14 +83,14 @@ export type ProducerHistory = {
 }
 
 /** Returns the wei that a row has gained or lost, before exit fees. */
-export function getGain(row: AccountRow): bigint {
+export function getGain(row: UndatedAccountRow): bigint {
   if (row.type === 'reward') return row.stakeChange
   return 'requestLoss' in row ? -row.requestLoss : 0n
 }
 
 /** Adds up an account's rows, in wei. `earned` is the result after the other two. */
-export function sumRows(rows: readonly AccountRow[]) {
-  const sum = (select: (row: AccountRow) => bigint) => rows.reduce((total, row) => total + select(row), 0n)
+export function sumRows(rows: readonly UndatedAccountRow[]) {
+  const sum = (select: (row: UndatedAccountRow) => bigint) => rows.reduce((total, row) => total + select(row), 0n)
   const exitFees = sum((row) => ('exitFee' in row ? row.exitFee : 0n))
   const requestLosses = sum((row) => ('requestLoss' in row ? row.requestLoss : 0n))
   return { earned: sum(getGain) - exitFees, exitFees, requestLosses }

@@ -5,6 +5,7 @@ import type { Price } from '../history.ts'
 import { convertToAssets } from '../queries.ts'
 import { type Books, isInPeriod, toBlockEnd } from './books.ts'
 import { readPrices } from './prices.ts'
+import type { Dated } from './rows.ts'
 import { readWord } from './topics.ts'
 
 /** A change of the shares that an account or a bond holds. */
@@ -31,10 +32,8 @@ export type StatementParameters<Event, BalanceRow> = {
   readonly toBalanceRow: (line: BalanceLine) => BalanceRow
 }
 
-type Statement<Row> = {
-  readonly isExact: boolean
-  readonly rows: readonly ({ readonly time: number; readonly block: number } & Row)[]
-}
+/** A row that has no date yet. */
+type Line<Row> = { readonly place: Place; readonly row: Row }
 
 /** A place at which the reward so far gets a row. */
 type Checkpoint = { readonly place: Place; readonly shares: bigint; readonly price?: Price }
@@ -65,7 +64,7 @@ function listCheckpoints(books: Books, movements: readonly Movement[]): readonly
 export async function buildStatement<Event, BalanceRow>(
   books: Books,
   { movements, entries: allEntries, toBalanceRow }: StatementParameters<Event, BalanceRow>,
-): Promise<Statement<Event | BalanceRow>> {
+): Promise<{ readonly isExact: boolean; readonly lines: readonly Line<Event | BalanceRow>[] }> {
   const entries = allEntries.filter(({ place }) => isInPeriod(books, place))
   const checkpoints = listCheckpoints(books, movements)
   const unpriced = [
@@ -81,9 +80,7 @@ export async function buildStatement<Event, BalanceRow>(
 
   const [opening, ...later] = checkpoints as readonly [Checkpoint, ...Checkpoint[]]
   let balance = getValue(opening)
-  const lines: { readonly place: Place; readonly row: Event | BalanceRow }[] = [
-    { place: books.opening, row: toBalanceRow({ type: 'opening', balance }) },
-  ]
+  const lines: Line<Event | BalanceRow>[] = [{ place: books.opening, row: toBalanceRow({ type: 'opening', balance }) }]
 
   for (const step of [...entries, ...later].sort((a, b) => compareLogs(a.place, b.place))) {
     const { place } = step
@@ -100,6 +97,14 @@ export async function buildStatement<Event, BalanceRow>(
   }
 
   lines.push({ place: books.closing, row: toBalanceRow({ type: 'closing', balance }) })
-  const getTime = await books.source.readTimes(lines.map(({ place }) => place))
-  return { isExact, rows: lines.map(({ place, row }) => ({ time: getTime(place), ...row, block: place.blockNumber })) }
+  return { isExact, lines }
+}
+
+/** Gives each row its block and its time. */
+export async function dateLines<Row>(
+  { source }: Books,
+  lines: readonly Line<Row>[],
+): Promise<readonly (Dated & Row)[]> {
+  const getTime = await source.readTimes(lines.map(({ place }) => place))
+  return lines.map(({ place, row }) => ({ time: getTime(place), ...row, block: place.blockNumber }))
 }

@@ -149,7 +149,7 @@ export class Story {
     },
   }
 
-  /** Gives both actors a stake, pays a producer under its second owner, and leaves a new pool in the entry queue. */
+  /** Gives both actors a stake, and pays a producer under its second owner. */
   async begin(): Promise<void> {
     const chain = this.#chain
     const { producers, payroll, cdt, cdtStaking } = chain
@@ -175,10 +175,25 @@ export class Story {
     const mined = await this.#send(payroll.claimPay(id))
     await this.#noteIncome(alice, 'producer pay', mined)
     this.#noteProducer(id, { type: 'pay', pay: await this.#getValue(due.shares, mined.block), cdt: due.cdt, ...mined })
+  }
 
-    await chain.stake(80n * ETH)
+  /** Asks for the price at each rate of release: spread evenly, reset by a payment, and capped by the validators. */
+  async varyRate(): Promise<void> {
+    const chain = this.#chain
+
+    const runAll = async (...names: readonly string[]) => {
+      for (const name of [...names, 'hours', 'transfer of wBondETH']) await this.run(name)
+    }
+
+    await runAll('another staker’s request', 'request', 'request', 'gain')
+    await runAll('payment between two proofs')
+
+    // A deposit in the entry queue does not count towards the cap until its pool is reported.
+    await chain.stake(100n * ETH)
     await chain.makePools()
-    for (const name of ['deposit', 'large gain', 'hours', 'transfer of wBondETH']) await this.run(name)
+    await runAll('deposit', 'large gain', 'large gain')
+    await chain.advance({ days: chain.beacon.rules.entryQueueDays + 1 })
+    await chain.reportAll()
   }
 
   /** Wipes out the bonds while requests wait, lets a new producer start the next ledger, and pays some requests. */
@@ -195,8 +210,8 @@ export class Story {
     const chain = this.#chain
     const [alice] = this.actors
 
-    // These three are made after the last proof, so they wait and gain until the wind-down.
-    await this.#earn(takePart(ETH))
+    // The reserve is still being released at the wind-down, so the three requests gain while they wait.
+    await this.#earn(20n * ETH + takePart(ETH))
     for (const name of ['request', 'request for another', 'request']) await this.run(name, alice)
     await windDown(chain)
 

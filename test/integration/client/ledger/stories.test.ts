@@ -211,6 +211,7 @@ it('the histories of random stories equal the contracts’ state', async (parent
       const pickSteps = () => Array.from({ length: EXTRA_STEPS }, () => at(names, randomInt(names.length)))
 
       await story.begin()
+      await story.varyRate()
       for (const name of shuffle([...names, ...pickSteps()])) await story.run(name)
       await assertHistories(network, story)
 
