@@ -1,12 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { NetworkState } from '#client/network-state.ts'
-import { getErrorMessage } from '#common/errors.ts'
 import type { Milliseconds, ProducerId } from '#common/ids.ts'
-import type { Log } from '#common/log.ts'
 import type { Contracts } from '#contracts/ports.ts'
-import { logFailure, trackTask } from '#ethereum/background.ts'
-
-const POLL_INTERVAL_MS = 60_000
 
 /** The pay for running pools that the payroll contract has credited to a producer, and not yet sent to its owner. */
 export type Earnings = {
@@ -16,31 +10,6 @@ export type Earnings = {
   readonly cdt: bigint
   /** The time of the last completed balance proof, which reports the validators' balances to the contracts. */
   readonly lastProofAt: Milliseconds
-}
-
-type PollOptions<T> = { readonly what: string; readonly read: () => Promise<T>; readonly log: Log }
-
-/**
- * Calls `read` once a minute until the signal aborts, and logs its failures. Returns a getter for the last result,
- * which is undefined before the first.
- */
-export function pollEachMinute<T>({ what, read, log }: PollOptions<T>, signal: AbortSignal): () => T | undefined {
-  let latest: T | undefined
-
-  const poll = async (): Promise<void> => {
-    while (!signal.aborted) {
-      try {
-        latest = await trackTask({ log, name: `reading ${what}`, isOptional: true, signal }, read)
-      } catch (error) {
-        if (!signal.aborted) log.warn(`cannot read ${what}`, { reason: getErrorMessage(error) })
-      }
-
-      await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined)
-    }
-  }
-
-  poll().catch(logFailure(log, `following ${what}`, signal))
-  return () => latest
 }
 
 type Sources = { readonly contracts: Pick<Contracts, 'read'>; readonly self: ProducerId }

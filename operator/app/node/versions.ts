@@ -1,7 +1,7 @@
 import type { Log } from '#common/log.ts'
 import { getData } from '#ethereum/beacon/api/rest.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
-import { pollEachMinute } from '../account/earnings.ts'
+import { pollEachMinute } from '../poll.ts'
 
 const TIMEOUT_MS = 10_000
 const MAX_VERSION_LENGTH = 100

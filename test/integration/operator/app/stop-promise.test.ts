@@ -12,7 +12,7 @@ import { type P2pNetwork, startNetwork } from '#operator/adapters/p2p/network.ts
 import { type Health, RUNNING } from '#operator/app/health/health.ts'
 import { createCeremonyStatistics } from '#operator/app/status/ceremony-statistics.ts'
 import { createDutyStatistics } from '#operator/app/status/duty-statistics.ts'
-import { createStatusReporter, type StatusSources } from '#operator/app/status/reporter.ts'
+import { createStatusReporter, type StatusSources } from '#operator/app/status-reporter.ts'
 import { getPeerSeed, registeredAt } from '#test/support/adapters/peers.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { partialMock } from '#test/support/mock.ts'
