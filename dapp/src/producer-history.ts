@@ -2,8 +2,9 @@ import { useSignal } from '@preact/signals'
 import { getPenalties, type Penalty } from '#client/ledger/penalties.ts'
 import type { ProducerRecord } from '#client/network-state.ts'
 import { getLookbackStart, getPaidTerms, MAX_TERMS, type PaidTerm } from '#client/producers.ts'
+import { useChainRead } from './chain-read.ts'
 import { getLogInterval, orWithoutLogs } from './old-logs.ts'
-import { store, useChainRead } from './state.ts'
+import { store } from './state.ts'
 
 /** Seconds between two reads of a producer's logs, and of its seats, for which the node has to examine every pool. */
 export const READ_INTERVAL = 300

@@ -1,5 +1,6 @@
 import { getWithdrawalRequests, type WithdrawalRequest } from '#client/queries.ts'
-import { store, useChainRead } from './state.ts'
+import { useChainRead } from './chain-read.ts'
+import { store } from './state.ts'
 
 /** The page shows, and claims at once, at most this many of an account's requests. */
 export const MAX_REQUESTS = 100

@@ -6,8 +6,9 @@ import type { HistoryOptions } from '#client/ledger/books.ts'
 import type { HistoryProgress } from '#client/ledger/progress.ts'
 import type { AccountHistory, ProducerHistory } from '#client/ledger/rows.ts'
 import type { BlockView, Network } from '#client/network.ts'
+import { useChainRead } from './chain-read.ts'
 import { getLogInterval, orExplanation } from './old-logs.ts'
-import { publicHistory, store, useChainRead } from './state.ts'
+import { publicHistory, store } from './state.ts'
 
 /** The smallest reward that a table or a chart shows, in wei. The CSV file has all of them. */
 export const MIN_VISIBLE_GAIN = 10n ** 10n

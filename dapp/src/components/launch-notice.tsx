@@ -1,4 +1,4 @@
-import { useChainRead } from '../state.ts'
+import { useChainRead } from '../chain-read.ts'
 
 /** Seconds of chain time between two reads. Until enough producers have checked in, each reads all of them. */
 const MIN_INTERVAL = 24

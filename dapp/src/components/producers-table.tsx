@@ -1,10 +1,11 @@
 import { type BondedProducer, getProducers } from '#client/pool-lifecycle.ts'
 import { type DrawObstacle, findDrawObstacle, findProducersOf } from '#client/producers.ts'
 import { formatRoughDuration } from '#common/text.ts'
+import { useChainRead } from '../chain-read.ts'
 import { formatFixed } from '../format.ts'
 import { orExplanation } from '../old-logs.ts'
 import { parseSearchedNumber } from '../search.ts'
-import { store, useChainRead } from '../state.ts'
+import { store } from '../state.ts'
 import { ProducerLink } from './links.tsx'
 import { createTableState, PagedTable } from './paged-table.tsx'
 

@@ -1,13 +1,14 @@
 import { explainDepositLimit } from '#client/notices.ts'
 import { getPackedPools, listAllIds, sumSentInStage } from '#client/pool-lifecycle.ts'
 import { computeLossCover, convertToAssets } from '#client/queries.ts'
+import { useChainRead } from '../chain-read.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
 import { PoolsTable } from '../components/pools-table.tsx'
 import { ProducersTable } from '../components/producers-table.tsx'
 import { TableHead } from '../components/table-head.tsx'
 import { formatAmount, formatDateTime, formatFixed } from '../format.ts'
-import { store, useChainRead } from '../state.ts'
+import { store } from '../state.ts'
 
 const RECENT_PROOFS = 5
 /** Seconds between two reads of the list of pools, which has one storage word for each. */

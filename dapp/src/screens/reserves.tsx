@@ -1,13 +1,14 @@
 import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/proof-of-reserves.ts'
 import type { Overview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
+import { useChainRead } from '../chain-read.ts'
 import { Hero } from '../components/hero.tsx'
 import { TransactionLink } from '../components/links.tsx'
 import { PublicNodeNotice } from '../components/public-node.tsx'
 import { formatAmount, formatCount, formatDateTime, formatFixed } from '../format.ts'
 import { readLastBalanceProof } from '../last-proof.ts'
 import { orExplanation } from '../old-logs.ts'
-import { publicHistory, useChainRead } from '../state.ts'
+import { publicHistory } from '../state.ts'
 
 const TITLE = 'Proof of reserves'
 const UNIT = 10n ** 18n
