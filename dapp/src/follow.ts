@@ -4,6 +4,7 @@ import { type Doubt, type InclusionResult, type Outcome, waitForOutcome } from '
 import { readsPublicNode, refresh, store } from './state.ts'
 import {
   INTERRUPTED,
+  listHashes,
   type Sent,
   sendingIds,
   type Transaction,
@@ -39,20 +40,17 @@ function applyOutcome(open: Transaction, { outcome, hash }: InclusionResult): Tr
   return sendingIds.has(transaction.id) ? { ...next, stage: 'preparing' } : toFailed(next, INTERRUPTED)
 }
 
+const listOtherActions = ({ id, account }: Transaction): readonly Transaction[] =>
+  transactions.value.filter((other) => other.id !== id && other.account === account)
+
 /**
- * Returns whether the transaction that was found for a call is another action's. A user who dismisses an action and
- * repeats it has two equal calls open, and one transaction must not close both.
+ * Returns whether the user has dismissed an action, and has the same call open again. One transaction must not close
+ * both. Unless its hash decides, the repetition takes it, so that the warning of an open prompt stays.
  */
-function belongsToOther({ id, account, isDismissed }: Transaction, sent: Sent, hash: string): boolean {
-  const isRepetition = (other: Transaction) =>
-    !other.isDismissed && other.sent?.to === sent.to && other.sent.data === sent.data && other.sent.value === sent.value
-  const others = transactions.value.filter((other) => other.id !== id && other.account === account)
-  return (
-    hash !== sent.hash &&
-    others.some(
-      (other) => other.sent?.hash === hash || other.hashes.includes(hash) || (isDismissed && isRepetition(other)),
-    )
-  )
+function isRepeated(transaction: Transaction, { to, data, value }: Sent): boolean {
+  const isRepetition = ({ isDismissed, sent }: Transaction) =>
+    !isDismissed && sent?.to === to && sent.data === data && sent.value === value
+  return transaction.isDismissed === true && listOtherActions(transaction).some(isRepetition)
 }
 
 type Sources = { readonly network: Network; readonly wallet: Connection | undefined }
@@ -68,6 +66,7 @@ async function follow(transaction: Transaction, sent: Sent, { network, wallet }:
       account,
       call: { to, data, value: BigInt(value) },
       before: { block, nonce },
+      otherHashes: listOtherActions(transaction).flatMap(listHashes),
       ...(hash === undefined ? {} : { hash }),
       ...(canAskWallet ? { getWalletOutcome: () => readBatchOutcome(wallet, batchId) } : {}),
       onUncertain: (doubt) => {
@@ -81,10 +80,8 @@ async function follow(transaction: Transaction, sent: Sent, { network, wallet }:
   await refresh()
   signal.throwIfAborted()
 
-  if (result.hash !== undefined && belongsToOther(transaction, sent, result.hash)) {
-    const head = store.view.value?.block.number ?? block
-    return updateTransaction(transaction.id, { sent: { ...sent, block: Math.max(block + 1, head) } })
-  }
+  // The next change of the repetition's record starts this search again.
+  if (result.hash !== undefined && result.hash !== hash && isRepeated(transaction, sent)) return
 
   updateTransaction(transaction.id, applyOutcome(transaction, result))
 }

@@ -50,6 +50,8 @@ const transactionSchema = record({
   error: text(MAX_LENGTH, ANY_TEXT),
   /** Whether the user has dismissed the action while the wallet had its call, which stays valid. */
   isDismissed: optional(boolean),
+  /** Whether the record is hidden, and remains only so that no open call takes its transactions for its own. */
+  isCleared: optional(boolean),
 })
 
 /** One action of the user. It may take several calls. */
@@ -84,10 +86,28 @@ function save(transaction: Transaction): void {
   show(transaction.id, transaction)
 }
 
-/** Removes the record of an action, in all tabs. No further call of it is sent. */
-export function forget(id: string): void {
+function remove(id: string): void {
   withStorage((storage) => storage.removeItem(keyPrefix + id))
   show(id, undefined)
+}
+
+/** Returns the hashes of an action's transactions, including that of its open call. */
+export const listHashes = ({ hashes, sent }: Transaction): readonly string[] =>
+  sent?.hash === undefined ? hashes : [...hashes, sent.hash]
+
+/** Takes an action off the page, in all tabs. No further call of it is sent. */
+export function forget(id: string): void {
+  const transaction = findTransaction(id)
+  const hashes = transaction === undefined ? [] : listHashes(transaction)
+  const hasOpenCall = transactions.value.some((other) => other.id !== id && other.sent !== undefined)
+
+  if (!hasOpenCall) {
+    for (const other of transactions.value) if (other.id === id || other.isCleared) remove(other.id)
+  } else if (transaction !== undefined && hashes.length > 0) {
+    save({ ...transaction, hashes, stage: 'failed', sent: undefined, isDismissed: false, isCleared: true })
+  } else {
+    remove(id)
+  }
 }
 
 /**
@@ -107,7 +127,7 @@ export function beginTransaction(action: Pick<Transaction, 'account' | 'action' 
 
   const id = crypto.getRandomValues(new Uint32Array(2)).join('-')
   const progress = { stage: 'preparing', sent: undefined, doneCount: 0, hashes: [], error: '' } as const
-  save({ ...action, ...progress, isDismissed: false, id, startedAt: Date.now() })
+  save({ ...action, ...progress, isDismissed: false, isCleared: false, id, startedAt: Date.now() })
   return id
 }
 
@@ -176,7 +196,7 @@ export function loadTransactions(chainId: number, registry: string): void {
     const stored = readStored(key)
     const own = sendingIds.has(id) ? findTransaction(id) : undefined
     // Another tab takes an action for interrupted when one of its calls is done. The sending tab knows better.
-    if (stored === undefined || own === undefined) show(id, stored)
+    if (stored === undefined || stored.isCleared || own === undefined) show(id, stored)
     else if (stored.isDismissed && !own.isDismissed) dismiss(id)
     else persist(own)
   })

@@ -105,10 +105,29 @@ function DismissedWarning({ dismissed }: { readonly dismissed: readonly Transact
   )
 }
 
+/** Pixels between the list and a card that is revealed below it. */
+const REVEAL_GAP = 14
+
+/**
+ * Scrolls up to a card that has just appeared above the window, or under the list of transactions, which sticks to its
+ * top. Use it as the card's `ref`. It leaves a user who is typing alone.
+ */
+export function revealBelowTransactions(card: HTMLElement | null): void {
+  // The browser first adjusts the scroll position to the new layout.
+  requestAnimationFrame(() => {
+    const isTyping = document.activeElement instanceof HTMLInputElement && document.activeElement.value !== ''
+    if (card === null || isTyping) return
+
+    const listBottom = document.querySelector('.transactions:not(:empty)')?.getBoundingClientRect().bottom ?? 0
+    const hidden = listBottom + REVEAL_GAP - card.getBoundingClientRect().top
+    if (hidden > 0) scrollBy(0, -hidden)
+  })
+}
+
 /** Shows the stage of each of the user's actions, on every screen and however far the page is scrolled. */
 export function TransactionList() {
   const dismissed = transactions.value.filter(({ isDismissed }) => isDismissed)
-  const shown = transactions.value.filter(({ isDismissed }) => !isDismissed)
+  const shown = transactions.value.filter(({ isDismissed, isCleared }) => !isDismissed && !isCleared)
   return (
     <ul class="transactions" aria-label="Your transactions" aria-live="polite">
       {dismissed.length > 0 && <DismissedWarning dismissed={dismissed} />}
