@@ -9,6 +9,13 @@ export function parseSearchedNumber(query: string): number | undefined {
   return digits === '0' ? 0 : parseId(digits)
 }
 
+/** Parses a validator's public key, with or without its 0x, into lower case. Undefined for any other text. */
+export function parseSearchedKey(query: string): string | undefined {
+  // A key that is copied from a narrow window can have line breaks.
+  const digits = query.toLowerCase().replace(/^\s*0x|\s/g, '')
+  return /^[\da-f]{96}$/.test(digits) ? `0x${digits}` : undefined
+}
+
 /** Returns the ids of the pools that have this number, validator index or stage. Open pools come first. */
 export function searchPools(pools: readonly PackedPool[], query: string): readonly number[] {
   const number = parseSearchedNumber(query)

@@ -1,10 +1,11 @@
+import { useRef } from 'preact/hooks'
 import { explainDepositLimit } from '#client/notices.ts'
 import { getPackedPools, listAllIds, sumSentInStage } from '#client/pool-lifecycle.ts'
 import { computeLossCover, convertToAssets } from '#client/queries.ts'
 import { useChainRead } from '../chain-read.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
-import { PoolsTable } from '../components/pools-table.tsx'
+import { getPoolInterval, PoolsTable } from '../components/pools-table.tsx'
 import { ProducersTable } from '../components/producers-table.tsx'
 import { TableHead } from '../components/table-head.tsx'
 import { formatAmount, formatDateTime, formatFixed } from '../format.ts'
@@ -13,13 +14,23 @@ import { store } from '../state.ts'
 const RECENT_PROOFS = 5
 /** Seconds between two reads of the list of pools, which has one storage word for each. */
 const READ_INTERVAL = 60
+/** Up to this many pools, that list is small enough to read as often as the rows of their table. */
+const MAX_SMALL_NETWORK = 2_000
 
 /** Shows the state of the whole network, which everybody can check. */
 export function NetworkScreen() {
-  const lists = useChainRead(async (_, view) => {
-    const [pools, lastProducerId] = await Promise.all([getPackedPools(view), view.read('producers', 'lastProducerId')])
-    return { pools, producerIds: listAllIds(lastProducerId) }
-  }, READ_INTERVAL)
+  const isSmall = useRef(true)
+  const lists = useChainRead(
+    async (_, view) => {
+      const [pools, lastProducerId] = await Promise.all([
+        getPackedPools(view),
+        view.read('producers', 'lastProducerId'),
+      ])
+      isSmall.current = pools.length <= MAX_SMALL_NETWORK
+      return { pools, producerIds: listAllIds(lastProducerId) }
+    },
+    isSmall.current ? getPoolInterval() : READ_INTERVAL,
+  )
   const network = store.network.value
   const overview = store.overview.value
 
@@ -81,7 +92,9 @@ export function NetworkScreen() {
                 ))}
             </tbody>
           </table>
-          {store.history.value.length === 0 && <p class="note">None yet. Operators submit one every day or two.</p>}
+          {store.history.value.length === 0 && (
+            <p class="note">{overview.isWoundDown ? 'None.' : 'None yet. Operators submit one every day or two.'}</p>
+          )}
         </section>
       </div>
     </>
