@@ -3,7 +3,6 @@ import { dataSlice, MaxUint256 } from 'ethers'
 import type { Call } from '#client/actions.ts'
 import { getInterface, splitWords } from '#client/contracts.ts'
 import { getLatestView, type Network } from '#client/network.ts'
-import { formatShortfall } from '#common/amounts.ts'
 
 const TOKENS = ['stakingPool', 'cdt'] as const
 /** The contracts whose methods take an amount. The largest number means "everything" or "no limit" there. */
@@ -18,18 +17,10 @@ export function assertExactAmount({ addresses }: Pick<Network, 'addresses'>, cal
     throw new Error('This page does not sign an unlimited amount.')
 }
 
-/**
- * A wallet would report a lack of gas as its node's error, which does not prove that nothing was sent.
- * @throws Error if an account cannot pay a call's value and its gas limit at the current gas price.
- */
-export async function assertAffordable({ provider }: Network, account: string, call: Call, gasLimit: bigint) {
-  const [balance, { gasPrice }] = await Promise.all([provider.getBalance(account), provider.getFeeData()])
-  const cost = call.value + gasLimit * (gasPrice ?? 0n)
-  if (balance >= cost) return
-
-  const [held, needed] = formatShortfall(balance, cost)
-  throw new Error(`Your account does not have enough ETH for the network fee: it has ${held}, and needs ${needed}.`)
-}
+/** Returns whether a call claims withdrawal requests, and so adds to the ETH with which its sender pays for gas. */
+export const isClaim = ({ addresses }: Network, call: Call): boolean =>
+  isCallOf(call, addresses.withdrawalQueue) &&
+  getInterface('withdrawalQueue').parseTransaction(call)?.name === 'claimWithdrawals'
 
 /** Returns the calls without the first one if that is an approval which the account's allowance already covers. */
 export async function dropGrantedApproval(

@@ -6,3 +6,6 @@ const MIN_STAKE = 10n ** 14n
  * because the balance keeps growing until the transaction is included.
  */
 export const isStake = (value: bigint): boolean => value >= MIN_STAKE
+
+/** Returns whether losses or penalties have left nothing to show of a bond. `bond` is in wei. */
+export const isBondLost = ({ bond }: { readonly bond: bigint }): boolean => !isStake(bond)

@@ -2,6 +2,7 @@ import { formatEther } from 'ethers'
 import type { MemberPay } from '#client/producers.ts'
 import type { Period } from '#client/wait-times.ts'
 import { ROUNDING_TOLERANCE } from '#common/amounts.ts'
+import { isLocalChain } from '#common/local-chain.ts'
 
 const GROUPS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
 
@@ -20,6 +21,12 @@ export function formatAmount(wei: bigint, digits = 4): string {
   const [whole = '0', fraction = ''] = formatEther(magnitude - (magnitude % unit)).split('.')
   const decimals = fraction.replace(/0+$/, '')
   return `${wei < 0n ? '−' : ''}${GROUPS.format(BigInt(whole))}${decimals === '' ? '' : `.${decimals}`}`
+}
+
+/** Like `formatAmount`, for an estimate: "about 1.5", but "< 0.0001" and "0". */
+export function formatEstimate(wei: bigint, digits = 4): string {
+  const text = formatAmount(wei, digits)
+  return wei === 0n || text.startsWith('<') ? text : `about ${text}`
 }
 
 /** Formats wei as ETH with exactly `digits` decimals, so that the numbers in a column line up. */
@@ -69,9 +76,13 @@ export const formatCount = (count: number, noun: string): string =>
 /** "about 68 MB", for the estimated size of a download. */
 export const formatMegabytes = (bytes: number): string => `about ${GROUPS.format(Math.ceil(bytes / 1e6))} MB`
 
-const CHAINS: Readonly<Record<string, string>> = { 1: 'Ethereum', 560048: 'Hoodi testnet', 32382: 'the local devnet' }
+const CHAINS: Readonly<Record<string, string>> = { 1: 'Ethereum', 560048: 'Hoodi testnet' }
 
+/** Names any chain, such as a wallet's. */
 export const getChainName = (id: bigint): string => CHAINS[String(id)] ?? `chain ${id}`
+
+/** Names the page's own chain within a sentence, with the words of its header. */
+export const getOwnChainName = (id: bigint): string => (isLocalChain(id) ? 'the local test chain' : getChainName(id))
 
 export const shortenAddress = (address: string): string => `${address.slice(0, 6)}…${address.slice(-4)}`
 

@@ -71,7 +71,7 @@ const GENERIC_MESSAGE = /^internal (json-rpc )?error\.?$/i
 
 /**
  * Returns a provider's error with the reasons inside it as its `message`, and with the innermost `data`. Returns any
- * other error unchanged. Use it only for display: a node's words must not decide whether a transaction counts as sent.
+ * other error unchanged. Except for a lack of funds, a node's words must not decide whether a transaction counts as sent.
  */
 export function findReason(error: unknown, wrappers = MAX_WRAPPERS): RpcError {
   const { code, data, message = '' } = Object(error)

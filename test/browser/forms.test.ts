@@ -160,7 +160,7 @@ describe('the page', {
     await tab.page.setViewportSize(PHONE)
 
     const check = async () => {
-      await assertOnFirstScreen(tab.page.getByText('Local test chain'))
+      await assertOnFirstScreen(tab.page.getByText('Local test chain', { exact: true }))
       await assertOnFirstScreen(tab.page.getByText(/^APR\d.*after fees$/))
       await assertOnFirstScreen(tab.page.locator('.field'))
     }
@@ -536,7 +536,7 @@ describe('the page', {
 
       for (const [error, text] of [
         [{ code: 4902, message: 'Unrecognized chain ID' }, 'Add a network with chain ID 31337'],
-        [UNSUPPORTED, 'Select chain 31337 in the wallet.'],
+        [UNSUPPORTED, 'Select the local test chain (chain ID 31337) in the wallet.'],
       ] as const) {
         tab.wallet.errors.wallet_switchEthereumChain = error
         await tab.button('Switch to').click()

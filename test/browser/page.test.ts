@@ -86,8 +86,8 @@ describe('the page', {
     await t.test('names the wrong network, and switches', async () => {
       visit.wallet.chainId = OTHER_CHAIN
       await visit.to('stake')
-      await visit.waitForText('Your wallet is on Ethereum. This page is for chain 31337.')
-      await visit.button('Switch to chain 31337').click()
+      await visit.waitForText('Your wallet is on Ethereum. This page is for the local test chain.')
+      await visit.button('Switch to the local test chain').click()
       await visit.button('Stake').waitFor()
       assert.equal(visit.wallet.chainId, toQuantity(chain.chainId))
     })
@@ -286,7 +286,7 @@ describe('the page', {
     visit.wallet.chainId = OTHER_CHAIN
     await visit.button('Stake 1 ETH').click()
     await visit.waitForText('Your wallet switched networks. Nothing was sent.')
-    await visit.button('Switch to chain 31337').click()
+    await visit.button('Switch to the local test chain').click()
     await visit.button('Stake 1 ETH').waitFor()
     assert.equal(visit.wallet.transactionRequests, requestCount)
   })

@@ -78,6 +78,67 @@ describe('the paste box', {
     })
   }
 
+  describe('with a proposal of a new owner', () => {
+    const { address: newOwner } = Wallet.createRandom()
+    const confirmation = () => visit.page.getByLabel('I have checked the whole address')
+
+    it('shows the full address, and needs a tick for each text', async () => {
+      await paste(await runInTerminal(`change-owner ${Wallet.createRandom().address}`))
+      await confirmation().check()
+
+      await paste(await runInTerminal(`change-owner ${newOwner}`))
+
+      await visit.waitForText(new RegExp(`^${newOwner} can then take the bond of producer`))
+      assert.ok(await visit.button('Propose a new owner').isDisabled())
+    })
+
+    it('needs the tick also if the proposal follows a harmless transaction', async () => {
+      const lines = `${await runInTerminal('add-bond')}${await runInTerminal(`change-owner ${newOwner}`)}`.split('\n')
+
+      await paste(lines.filter((line) => line.startsWith('{')).join('\n'))
+
+      await confirmation().waitFor()
+      assert.ok(await visit.button('Send all 2 transactions').isDisabled())
+    })
+
+    it('refuses an address that cannot be an owner', async () => {
+      const { to, data } = await chain.producers.proposeOwner.populateTransaction(1, chain.addresses.stakingPool)
+
+      await paste(JSON.stringify({ chainId: String(chain.chainId), to, data, value: '0' }))
+      await confirmation().check()
+
+      await visit.waitForText('stakingPool contract')
+      assert.ok(await visit.button('Propose a new owner').isDisabled())
+    })
+
+    it('proposes, cancels, proposes again, and shows the producer to the owner who accepts', async (t) => {
+      t.after(await chain.save())
+      const user = await chain.createUser(ETH)
+      const send = async (line: string, button: string) => {
+        await paste(await runInTerminal(line))
+        if (button.startsWith('Propose')) await confirmation().check()
+        await visit.button(button).click()
+        await visit.waitForText(/^Done\. /)
+        await visit.button('Dismiss').click()
+      }
+
+      await send(`change-owner ${user.address}`, 'Propose a new owner')
+      await send('change-owner --cancel', 'Cancel the proposal')
+      await send(`change-owner ${user.address}`, 'Propose a new owner')
+
+      const tab = await visit.tab({ user })
+      t.after(() => tab.page.close())
+      await tab.to('producer')
+      await tab.connect()
+      await tab.page
+        .getByLabel('Paste its output')
+        .fill(await runInTerminal(`change-owner --accept --owner ${user.address}`))
+      await tab.button('Become the owner').click()
+
+      await tab.page.getByRole('heading', { name: 'Your producer' }).waitFor()
+    })
+  })
+
   it('refuses a registration that has an earlier "leave" in its scrollback', async () => {
     await paste(`${await runInTerminal('leave')}${await runInTerminal('register')}`)
 

@@ -179,22 +179,54 @@ describe('what the page asks a wallet to sign', {
       assert.equal(await countWarnings(scene.tab), 0)
     })
 
-    it('does not take the result of a repetition for its own', async (t) => {
+    /** Waits until the page has searched the latest block for its open calls. */
+    async function waitForSearch({ wallet }: Tab): Promise<void> {
+      let searches = 0
+      wallet.rewriteAnswer = (method, answer) => {
+        if (method === 'eth_getTransactionCount') searches++
+        return answer
+      }
+
+      await until('two more searches', () => searches >= 2)
+    }
+
+    const MOVES: Readonly<Record<string, (tab: Tab) => Promise<unknown>>> = {
+      'staying on the screen': async () => undefined,
+      'a change of screens': ({ page }) => page.evaluate("location.hash = 'withdraw'"),
+      'a reload': ({ page }) => page.reload(),
+    }
+
+    for (const [move, moveOn] of Object.entries(MOVES)) {
+      it(`does not take the result of a repetition for its own, after ${move}`, async (t) => {
+        const scene = await prepare(t, 'stake')
+        const { tab } = scene
+        await dismissPrompt(scene, 'stake')
+        await click(scene, 'stake')
+        await tab.waitForText('Done. 1.5 ETH is staked')
+
+        await moveOn(tab)
+        await waitForSearch(tab)
+
+        assert.equal(await tab.page.locator('.transaction').count(), move === 'staying on the screen' ? 1 : 0)
+        await tab.button('My wallet no longer has it').click()
+        assert.equal(await countWarnings(tab), 0)
+      })
+    }
+
+    it('shows its own result if it is confirmed after a repetition and a reload', async (t) => {
       const scene = await prepare(t, 'stake')
-      const { page, button, waitForText } = scene.tab
+      const { tab, user } = scene
       await dismissPrompt(scene, 'stake')
-
       await click(scene, 'stake')
-      await waitForText('Done. 1.5 ETH is staked')
-      await until('the first prompt is followed from the new block', async () =>
-        (await page.evaluate<string>('Object.values(localStorage).join()')).includes(
-          `"block":${await chain.provider.getBlockNumber()}`,
-        ),
-      )
+      await tab.waitForText('Done. 1.5 ETH is staked')
+      await tab.page.goto('about:blank')
 
-      assert.equal(await page.locator('.transaction').count(), 1)
-      await button('My wallet no longer has it').click()
-      assert.equal(await countWarnings(scene.tab), 0)
+      const { hash } = await chain.stakingPool.connect(user).deposit({ value: parseEther('1.5') })
+      await tab.to('stake')
+
+      await tab.waitForText('Done. 1.5 ETH is staked')
+      assert.equal(await tab.page.locator('.transaction code').textContent(), hash)
+      assert.equal(await countWarnings(tab), 0)
     })
 
     it('sends no further call of the action', async (t) => {
@@ -206,6 +238,36 @@ describe('what the page asks a wallet to sign', {
       await scene.tab.waitForText('The first transaction is done, but not the next. You dismissed this action')
       assert.equal(scene.tab.wallet.transactionRequests, 1)
     })
+  })
+
+  for (const name of ['stake', 'wrap', 'unwrap', 'requestWithdrawal', 'lockCdt'] as const) {
+    it(`${name}: keeps a new amount that was typed while it was pending`, async (t) => {
+      const scene = await prepare(t, name)
+      const { tab } = scene
+      const amount = tab.page.getByLabel('Amount')
+      tab.wallet.onPrompt = () => amount.fill('1.25')
+
+      await click(scene, name)
+      await tab.waitForText(/^Done\. /)
+
+      assert.equal(await amount.inputValue(), '1.25')
+    })
+  }
+
+  it('blames the wallet, and not the node, if the wallet does not say its chain', async (t) => {
+    const scene = await createScene(t)
+    await scene.tab.page.clock.install()
+    await open(scene, 'stake')
+    await ACTION_CASES.stake.fill?.(scene)
+    const asked = Promise.withResolvers<void>()
+    scene.tab.wallet.results.eth_chainId = () => new Promise(() => asked.resolve())
+
+    await click(scene, 'stake')
+    await asked.promise
+    await scene.tab.page.clock.fastForward('01:01')
+
+    const message = await scene.tab.page.locator('.transaction p.error').textContent()
+    assert.match(message ?? '', /^Your wallet is not responding\..* Nothing was sent\.$/)
   })
 
   for (const screen of ['stake', 'wrap', 'withdraw']) {

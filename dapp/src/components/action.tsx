@@ -1,7 +1,9 @@
+import { type Signal, useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import type { Network } from '#client/network.ts'
 import type { ActionName } from '../actions.ts'
-import { type Calls, send } from '../send.ts'
+import { LossError } from '../network-fee.ts'
+import { type Calls, type CheckFees, send } from '../send.ts'
 import { isWrongChain, store } from '../state.ts'
 import { isOpen, type Stage, transactions } from '../transactions.ts'
 import { type Connection, connection } from '../wallet.ts'
@@ -22,14 +24,16 @@ type Props = {
   readonly subject?: number | bigint
   readonly children: ComponentChildren
   /** Builds the calls to send. */
-  readonly calls: (wallet: Connection, network: Network) => Calls | Promise<Calls>
+  readonly calls: (wallet: Connection, network: Network, checkFees: CheckFees) => Calls | Promise<Calls>
+  /** Wei that the action pays out or converts. If its network fee is higher, the user has to confirm that first. */
+  readonly moved?: bigint | undefined
   /** Why the user's input is invalid. It disables the button. */
   readonly inputError?: string | undefined
   readonly isDisabled?: boolean
   /** Whether to show a plain button instead of the prominent one. */
   readonly isSecondary?: boolean
-  /** Called after the calls are included and the page is refreshed, unless the page was reloaded meanwhile. */
-  readonly onDone?: () => void
+  /** The form's text. It is cleared when the action is done, unless the user has typed another meanwhile. */
+  readonly input?: Signal<string>
 }
 
 /**
@@ -51,15 +55,26 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
         other.account === wallet?.account,
     )
 
-  const submit = async () => {
+  // A warning is about one amount, and does not carry over to another.
+  const loss = useSignal<{ readonly message: string; readonly key: string } | undefined>(undefined)
+  const lossKey = `${name} ${figure}`
+
+  const submit = async (moved: bigint | undefined) => {
     if (wallet === undefined || network === undefined || findOpen() !== undefined) return
 
-    const buildCalls = () => calls(wallet, network)
-    if (await send({ action: name, figure, subject, wallet, network, buildCalls })) props.onDone?.()
+    const { input } = props
+    const typed = input?.value
+    const buildCalls = (checkFees: CheckFees) => calls(wallet, network, checkFees)
+    loss.value = undefined
+
+    const result = await send({ action: name, figure, subject, wallet, network, moved, buildCalls })
+    if (result instanceof LossError) loss.value = { message: result.message, key: lossKey }
+    else if (result && input !== undefined && input.value === typed) input.value = ''
   }
 
   const open = findOpen()
   const canSend = store.overview.value !== undefined && inputError === undefined && !isDisabled && open === undefined
+  const lossMessage = canSend && loss.value?.key === lossKey ? loss.value.message : undefined
   return (
     <div class="action">
       {wallet === undefined || isWrongChain.value ? (
@@ -71,7 +86,7 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
           disabled={!canSend}
           onClick={(event) => {
             event.preventDefault()
-            void submit()
+            void submit(props.moved)
           }}
         >
           {open === undefined ? children : STAGE_LABELS[open.stage]}
@@ -80,7 +95,13 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
       <p class="error" role="status">
         {/* A refresh can show the new balance while the action is still open. The input then looks invalid. */}
         {open === undefined && inputError}
+        {lossMessage !== undefined && `${lossMessage} Nothing was sent.`}
       </p>
+      {lossMessage !== undefined && (
+        <button type="button" class="quiet" onClick={() => void submit(undefined)}>
+          Send it anyway
+        </button>
+      )}
     </div>
   )
 }

@@ -1,5 +1,6 @@
-import type { Signal } from '@preact/signals'
+import { type Signal, useSignal } from '@preact/signals'
 import { useId } from 'preact/hooks'
+import { explainError } from '#client/refusals.ts'
 import { formatExactEth } from '#common/amounts.ts'
 import { formatAmount } from '../format.ts'
 import { formatAmountInput, listAmountReadings } from '../typed-amount.ts'
@@ -10,7 +11,7 @@ type Props = {
   readonly text: Signal<string>
   /** What the account has, in wei. Undefined without a wallet. */
   readonly balance: bigint | undefined
-  /** Returns what "Max" fills in, in wei. By default the balance. */
+  /** Returns what "Max" fills in, in wei. By default the balance. If it rejects, the reason is shown. */
   readonly getMax?: () => Promise<bigint>
 }
 
@@ -20,9 +21,19 @@ type Props = {
 export function AmountField({ label, unit, text, balance, getMax = async () => balance ?? 0n }: Props) {
   const id = useId()
 
-  const fill = (wei: bigint) => {
-    text.value = formatAmountInput(wei)
+  const maxError = useSignal<string | undefined>(undefined)
+
+  const setText = (typed: string) => {
+    text.value = typed
+    maxError.value = undefined
   }
+
+  const fill = (wei: bigint) => setText(formatAmountInput(wei))
+
+  const fillMax = () =>
+    getMax().then(fill, (error: unknown) => {
+      maxError.value = explainError(error)
+    })
 
   const readings = listAmountReadings(text.value)
   return (
@@ -42,16 +53,15 @@ export function AmountField({ label, unit, text, balance, getMax = async () => b
           autocomplete="off"
           placeholder="0"
           value={text}
-          onInput={({ currentTarget }) => {
-            text.value = currentTarget.value
-          }}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
         />
         <span class="unit">{unit}</span>
-        <button type="button" onClick={() => void getMax().then(fill)} disabled={!balance}>
+        <button type="button" onClick={() => void fillMax()} disabled={!balance}>
           Max
         </button>
       </div>
       <div class="readings" role="status">
+        {maxError.value !== undefined && <p class="error">{maxError.value}</p>}
         {readings.length === 0 && /[^\s.,]/.test(text.value) && (
           <p class="error">Enter an amount of {unit}, such as 1.5.</p>
         )}

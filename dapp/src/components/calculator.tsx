@@ -13,6 +13,7 @@ import {
 import type { Network } from '#client/network.ts'
 import type { Overview } from '#client/queries.ts'
 import { isLocalChain } from '#common/local-chain.ts'
+import { isBondLost } from '../dust.ts'
 import { formatPercent } from '../format.ts'
 import type { SourceManifest } from '../source-manifest.ts'
 import { Chart } from './chart.tsx'
@@ -123,7 +124,9 @@ export function Calculator({ network, overview }: { readonly network: Network; r
             markerX={leverage.value}
           />
           <p class="note">
-            This network currently has {currentLeverage.toFixed(1)} ETH staked per bonded ETH.
+            {isBondLost({ bond: overview.bonds })
+              ? 'This network currently has no bonds.'
+              : `This network currently has ${currentLeverage.toFixed(1)} ETH staked per bonded ETH.`}
             {isLocalChain(network.chainId) && ' It is a local network, so the model uses mainnet’s parameters.'}
           </p>
           <p class="note">

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { explainError } from '#client/refusals.ts'
-import { getChainName } from '../format.ts'
+import { getChainName, getOwnChainName } from '../format.ts'
 import { needsWallet, pageChainId, readsPublicNode, store } from '../state.ts'
 import { connection, switchChain, UNLOCK_HINT } from '../wallet.ts'
 import { chooseWallet } from './wallet-button.tsx'
@@ -33,11 +33,11 @@ export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: 
     <>
       {needsSwitch && (
         <p class="error">
-          Your wallet is on {getChainName(wallet.chainId)}. This page is for {getChainName(chainId)}.
+          Your wallet is on {getChainName(wallet.chainId)}. This page is for {getOwnChainName(chainId)}.
         </p>
       )}
       <button type="submit" class={isSecondary ? undefined : 'main'} onClick={onClick}>
-        {needsSwitch ? `Switch to ${getChainName(chainId)}` : 'Connect a wallet'}
+        {needsSwitch ? `Switch to ${getOwnChainName(chainId)}` : 'Connect a wallet'}
       </button>
       {isWaiting.value && <p class="note">{UNLOCK_HINT}</p>}
       <p class="error" role="status">

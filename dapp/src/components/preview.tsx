@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { Call } from '#client/actions.ts'
 import type { Notice, TextStyle } from '#client/notices.ts'
-import { formatAmount, formatPeriod } from '../format.ts'
+import { formatAmount, formatEstimate, formatPeriod } from '../format.ts'
 import { store } from '../state.ts'
 import { Fact } from './fact.tsx'
 import { Notices } from './notices.tsx'
@@ -60,7 +60,7 @@ export function Preview({ rows, details, calls }: Props) {
             {text}
           </Fact>
         ))}
-        <Fact name="Network fee">{fee === undefined ? 'shown in your wallet' : `about ${TEXT_STYLE.ether(fee)}`}</Fact>
+        <Fact name="Network fee">{fee === undefined ? 'shown in your wallet' : `${formatEstimate(fee, 6)} ETH`}</Fact>
       </dl>
       <details>
         <summary>Details</summary>

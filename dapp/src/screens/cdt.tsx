@@ -30,6 +30,7 @@ function Position({ position }: { readonly position: CdtPosition }) {
         name={isLocked ? 'claimCdt' : 'unlockCdt'}
         figure={formatAmount(amount)}
         subject={id}
+        moved={isLocked ? earned : undefined}
         isDisabled={earned === 0n && isLocked}
         calls={() => [isLocked ? claimCdt(network, id) : unlockCdt(network, id, amount)]}
       >
@@ -94,9 +95,7 @@ export function Cdt() {
                 inputError={inputError}
                 isDisabled={!amount}
                 calls={() => (amount === undefined ? [] : lockCdt(network, amount))}
-                onDone={() => {
-                  text.value = ''
-                }}
+                input={text}
               >
                 Lock{amount ? ` ${formatAmount(amount)}` : ''} CDT
               </Action>

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { WeiPerEther } from 'ethers'
+import { WeiPerEther, ZeroHash } from 'ethers'
 import { type Call, unwrap, wrap, wrapWithPermit } from '#client/actions.ts'
 import type { Network } from '#client/network.ts'
 import type { Notice } from '#client/notices.ts'
@@ -11,8 +11,9 @@ import { AmountField } from '../components/amount-field.tsx'
 import { Choice } from '../components/choice.tsx'
 import { Landing } from '../components/landing.tsx'
 import { Preview } from '../components/preview.tsx'
-import { formatAmount } from '../format.ts'
+import { formatAmount, formatEstimate } from '../format.ts'
 import { requestWrapPermit } from '../permit.ts'
+import type { CheckFees } from '../send.ts'
 import { store } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
 import type { Connection } from '../wallet.ts'
@@ -34,22 +35,38 @@ const DETAILS: readonly Notice[] = [
   ],
 ]
 
+/** Returns the wBondETH or the bETH that a conversion of `amount` gives, with 18 decimals. */
+const computeReceived = (overview: Overview, amount: bigint, direction: Direction): bigint =>
+  direction === 'Wrap' ? (amount * overview.totalShares) / overview.totalAssets : convertToAssets(overview, amount)
+
 function getPreviewRows(overview: Overview, amount: bigint, direction: Direction): readonly Notice[] {
-  const received =
-    direction === 'Wrap'
-      ? `${formatAmount((amount * overview.totalShares) / overview.totalAssets, 6)} wBondETH`
-      : `${formatAmount(convertToAssets(overview, amount), 6)} bETH`
+  const received = formatEstimate(computeReceived(overview, amount, direction), 6)
   return [
-    ['You receive', `about ${received}`],
+    ['You receive', `${received} ${direction === 'Wrap' ? 'wBondETH' : 'bETH'}`],
     ['1 wBondETH', `${formatAmount(convertToAssets(overview, WeiPerEther), 6)} bETH`],
     ['Fee', 'none'],
   ]
 }
 
+/** Stands in for the permit while the fee is judged, which has to happen before the wallet is asked for it. */
+const UNSIGNED_PERMIT = { deadline: 0n, v: 27, r: ZeroHash, s: ZeroHash }
+
+type WrapRequest = {
+  readonly network: Network
+  readonly wallet: Connection
+  /** Wei of bETH. */
+  readonly amount: bigint
+  readonly checkFees: CheckFees
+}
+
 /** Builds the deposit. Without an allowance, it comes with a permit if the wallet signs one, or else after an approval. */
-async function buildWrapCalls(network: Network, wallet: Connection, amount: bigint): Promise<readonly Call[]> {
+async function buildWrapCalls({ network, wallet, amount, checkFees }: WrapRequest): Promise<readonly Call[]> {
   const calls = await dropGrantedApproval(network, wallet.account, wrap(network, amount, wallet.account))
-  const permit = calls.length > 1 ? await requestWrapPermit(network, wallet, amount) : undefined
+  if (calls.length === 1) return calls
+
+  await checkFees([wrapWithPermit(network, amount, wallet.account, UNSIGNED_PERMIT)])
+
+  const permit = await requestWrapPermit(network, wallet, amount)
   return permit === undefined ? calls : [wrapWithPermit(network, amount, wallet.account, permit)]
 }
 
@@ -68,7 +85,16 @@ export function Wrap() {
   const excess = typed === undefined || balance === undefined ? 0n : typed - balance
   // A deposit of 1 ETH gives a few wei less than 1 bETH. Typing "1" must still wrap all of it.
   const amount = excess > 0n ? balance : typed
-  const inputError = excess > ROUNDING_TOLERANCE ? `You have only ${formatAmount(balance ?? 0n)} ${from}.` : undefined
+
+  const validate = (): string | undefined => {
+    if (excess > ROUNDING_TOLERANCE) return `You have only ${formatAmount(balance ?? 0n)} ${from}.`
+
+    const givesNothing = !!amount && overview !== undefined && computeReceived(overview, amount, direction.value) === 0n
+    return givesNothing ? 'This amount is too small to convert.' : undefined
+  }
+
+  const inputError = validate()
+  const value = isWrapping || overview === undefined ? amount : convertToAssets(overview, amount ?? 0n)
 
   return (
     <Landing tab="wrap">
@@ -86,13 +112,13 @@ export function Wrap() {
         figure={formatAmount(amount ?? 0n)}
         inputError={inputError}
         isDisabled={!amount}
-        calls={(wallet) => {
+        moved={value}
+        calls={(wallet, _, checkFees) => {
           if (network === undefined || amount === undefined) return []
-          return isWrapping ? buildWrapCalls(network, wallet, amount) : [unwrap(network, amount, wallet.account)]
+          if (isWrapping) return buildWrapCalls({ network, wallet, amount, checkFees })
+          return [unwrap(network, amount, wallet.account)]
         }}
-        onDone={() => {
-          text.value = ''
-        }}
+        input={text}
       >
         {direction.value}
         {typed ? ` ${formatAmount(typed)} ${from}` : ''}

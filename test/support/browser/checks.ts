@@ -177,3 +177,32 @@ export async function assertReadable(page: Page, url: string, screens: readonly 
     await assertPageReadable(page, screen)
   }
 }
+
+/**
+ * Makes all text half as large again, as a phone's setting does, and returns the text that then leaves the screen.
+ * A table may scroll in its card.
+ */
+const FIND_LARGE_TEXT_OVERFLOWS = `(() => {
+  const elements = [...document.querySelectorAll('#page *:not(svg *)')]
+  const sizes = elements.map((element) => parseFloat(getComputedStyle(element).fontSize))
+  elements.forEach((element, index) => { element.style.fontSize = sizes[index] * 1.5 + 'px' })
+
+  const lost = []
+  const walker = document.createTreeWalker(document.querySelector('#page'), NodeFilter.SHOW_TEXT)
+  while (walker.nextNode()) {
+    const { parentElement, data } = walker.currentNode
+    if (!parentElement.checkVisibility() || parentElement.closest('.hash')) continue
+    const range = new Range()
+    range.selectNode(walker.currentNode)
+    const { left, right } = range.getBoundingClientRect()
+    const card = parentElement.closest('table')?.closest('.card')
+    if (card && getComputedStyle(card).overflowX === 'auto') continue
+    if (left < 0 || right > document.body.clientWidth + 1) lost.push(data)
+  }
+  return lost
+})()`
+
+/** Checks that a page's text stays on the screen if it is enlarged. It stays enlarged until the page is loaded again. */
+export async function assertFitsLargeText(page: Page): Promise<void> {
+  assert.deepEqual(await page.evaluate(FIND_LARGE_TEXT_OVERFLOWS), [], 'large text off the screen')
+}

@@ -35,7 +35,7 @@ export const SCREEN_BUDGETS: Readonly<Record<ScreenName, { readonly load: Budget
 }
 
 /** Counts the page's requests to the wallet, and their bytes. `takeCost` resolves when the page has stopped asking. */
-const METER = `{
+export const METER = `{
   const { request } = ethereum
   let [requests, bytes, open] = [0, 0, 0]
   ethereum.request = async (question) => {

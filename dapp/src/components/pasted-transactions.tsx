@@ -1,0 +1,121 @@
+import { useSignal } from '@preact/signals'
+import type { Network } from '#client/network.ts'
+import { MAX_PASTED_GAS, type PrintedCall, parsePrintedCalls } from '#client/producers.ts'
+import { assertSafeRecipient } from '#client/recipient.ts'
+import { explainError } from '#client/refusals.ts'
+import type { ActionName } from '../actions.ts'
+import { formatAmount } from '../format.ts'
+import { store } from '../state.ts'
+import { connection } from '../wallet.ts'
+import { Action } from './action.tsx'
+import { Command } from './command.tsx'
+import { Confirmation } from './confirmation.tsx'
+import { EndDate } from './end-date.tsx'
+import { Recipient } from './recipient.tsx'
+
+function getActionName(printed: readonly PrintedCall[]): ActionName {
+  if (printed.some(({ owner }) => owner !== undefined)) return 'register'
+  return printed.some(({ move }) => move !== undefined) ? 'changeAddress' : 'sendPasted'
+}
+
+const getButtonLabel = ([first, ...more]: readonly PrintedCall[]): string =>
+  more.length === 0 ? (first?.title ?? '') : `Send all ${more.length + 1} transactions`
+
+type Proposal = NonNullable<PrintedCall['proposal']>
+
+/** Returns why one of the proposed addresses cannot own a bond. Undefined if all can. */
+function checkProposals({ addresses }: Network, proposals: readonly Proposal[], operators: readonly string[]) {
+  try {
+    for (const { newOwner } of proposals) assertSafeRecipient('The new owner', newOwner, { addresses, operators })
+    return undefined
+  } catch (error) {
+    return explainError(error)
+  }
+}
+
+/** Sends the transactions that a command has printed with `--print`, so that the owner's key can stay in its wallet. */
+export function PastedTransactions({ operators }: { readonly operators: readonly string[] }) {
+  const isFirst = operators.length === 0
+  const text = useSignal('')
+  const isSure = useSignal(false)
+  const network = store.network.value
+  const account = connection.value?.account
+  if (network === undefined) return null
+
+  const printed = text.value.trim() === '' ? undefined : parsePrintedCalls(network, text.value, operators)
+  const proposals = printed?.flatMap(({ proposal }) => proposal ?? []) ?? []
+
+  const validate = () => {
+    if (text.value.trim() === '') return undefined
+    if (printed === undefined)
+      return `Paste everything that the command printed for this network. Copy only one run, and stop at its last "}". It may send at most ${formatAmount(MAX_PASTED_GAS)} ETH for gas.`
+
+    const foreign = printed.find(({ owner = account }) => owner?.toLowerCase() !== account?.toLowerCase())
+    if (foreign) return `This names a different owner: ${foreign.owner}. Its account would get the bond back.`
+    return checkProposals(network, proposals, operators)
+  }
+
+  return (
+    <>
+      <p>
+        Run this on your operator’s machine, with --address if it has an open port. It prints the transactions for your
+        wallet to send.
+      </p>
+      <Command
+        text={`./openpools register --print --owner ${account ?? '0x…'} --registry ${network.addresses.registry}`}
+      />
+      <div class="amount">
+        <label for="printed">Paste its output</label>
+        <textarea
+          id="printed"
+          rows={4}
+          spellcheck={false}
+          placeholder='{"chainId": "…", "to": "0x…", "data": "0x…", "value": "…"}'
+          value={text}
+          onInput={({ currentTarget }) => {
+            text.value = currentTarget.value
+            isSure.value = false
+          }}
+        />
+      </div>
+      {printed?.map(
+        ({ move }) =>
+          move && (
+            <p
+              key={move.producerId}
+            >{`Others will reach producer ${move.producerId} ${move.address ? `at ${move.address}` : 'through relays'}`}</p>
+          ),
+      )}
+      {printed?.map(
+        ({ call }) =>
+          call.data === '0x' && (
+            <p key={call.to}>{`The operator ${call.to} gets ${formatAmount(call.value)} ETH for gas`}</p>
+          ),
+      )}
+      {proposals.map(({ producerId, newOwner }) => (
+        <p key={`${producerId} ${newOwner}`} class="error">
+          <code class="address">{newOwner}</code>
+          {` can then take the bond of producer ${producerId}, and its unclaimed pay, at any time. Continue only if you control this address, or mean to give the bond away.`}
+        </p>
+      ))}
+      {proposals.length > 0 && (
+        <Confirmation isTicked={isSure}>I have checked the whole address, and want it to get the bond</Confirmation>
+      )}
+      {printed?.some(({ call }) => call.data !== '0x') && <Recipient address={network.addresses.producers} />}
+      {printed?.some(({ call }) => call.data !== '0x' && call.value > 0n) && <EndDate />}
+      <Action
+        name={getActionName(printed ?? [])}
+        inputError={validate()}
+        isDisabled={printed === undefined || (proposals.length > 0 && !isSure.value)}
+        calls={() => printed?.map(({ call }) => call) ?? []}
+        input={text}
+      >
+        {printed === undefined
+          ? isFirst
+            ? `Bond ${formatAmount(network.bond)} ETH and register`
+            : 'Send it'
+          : getButtonLabel(printed)}
+      </Action>
+    </>
+  )
+}
