@@ -30,12 +30,9 @@ describe('Each tool', () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-tools-'))
   after(() => rmSync(folder, { recursive: true, force: true }))
 
-  const smallTest = 'test/contracts/staking/FeeRecipient.test.ts'
   const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
     fuzz: ['--minutes', '0.2'],
     chaos: ['--minutes', '1', '--seed', '1'],
-    coverage: ['--bar', '0', smallTest],
-    mutate: ['--size', '1', '--only', 'FeeRecipient', smallTest],
     gas: [],
     economics: [],
     client: ['--out', folder],

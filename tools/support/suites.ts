@@ -29,7 +29,7 @@ export const findTests = (...suites: readonly Suite[]): readonly string[] =>
 
 /**
  * The searches, fuzz runs and very large cases of the quick suites. `npm test` leaves them to `test:all`. A suite's own
- * script, coverage and mutation testing still run them.
+ * script and coverage still run them.
  */
 export const SLOW_FILES: readonly string[] = [
   'test/contracts/attacks/clusters.test.ts',

@@ -2,8 +2,6 @@
 export const TOOLS: Readonly<Record<string, readonly [file: string, about: string]>> = {
   fuzz: ['test/fuzz/main.ts', 'odd messages of producers, odd answers of clients'],
   chaos: ['test/chaos/main.ts', 'a real cluster while everything around it fails; --soak: for hours, without failures'],
-  coverage: ['tools/contracts/coverage.ts', 'lines and branches of the contracts that tests reach'],
-  mutate: ['tools/contracts/mutate.ts', 'small changes of the contracts that tests must notice'],
   slither: ['tools/contracts/slither.ts', 'static analysis of the contracts'],
   forge: ['tools/contracts/forge.ts', 'the fixture for Foundry, and its example tests'],
   gas: ['tools/contracts/gas.ts', 'what each step costs'],

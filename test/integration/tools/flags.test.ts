@@ -26,8 +26,7 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   test: 'tools/test.ts',
   format: 'tools/format.ts',
   gas: 'tools/tool.ts gas',
-  mutate: 'tools/tool.ts mutate',
-  coverage: 'tools/tool.ts coverage',
+  chaos: 'tools/tool.ts chaos',
   slither: 'tools/tool.ts slither',
   tool: 'tools/tool.ts',
   docs: 'tools/docs/main.ts',
@@ -72,14 +71,14 @@ describe('tools', { concurrency: 2 }, () => {
   }
 
   for (const [name, args, reason] of [
-    ['mutate', ['--size', 'many'], "option '--size <n>' argument 'many' is invalid. Expected a whole number from 1."],
-    ['mutate', ['--size', '1.5'], "option '--size <n>' argument '1.5' is invalid. Expected a whole number from 1."],
+    ['chaos', ['--seed', 'many'], "option '--seed <n>' argument 'many' is invalid. Expected a whole number from 0."],
+    ['chaos', ['--seed', '1.5'], "option '--seed <n>' argument '1.5' is invalid. Expected a whole number from 0."],
     [
-      'mutate',
-      ['--bar', '101'],
-      "option '--bar <percent>' argument '101' is invalid. Expected a number from 0 to 100.",
+      'chaos',
+      ['--slot-seconds', '13'],
+      "option '--slot-seconds <n>' argument '13' is invalid. Expected a whole number from 1 to 12.",
     ],
-    ['coverage', ['--bar', ''], "option '--bar <percent>' argument '' is invalid. Expected a number from 0 to 100."],
+    ['chaos', ['--minutes', ''], "option '--minutes <n>' argument '' is invalid. Expected a number from 1."],
     ['simulate', ['--from', '0'], "option '--from <n>' argument '0' is invalid. Expected a whole number from 1."],
   ] as const) {
     it(`${name} refuses ${args.join(' ')} with the reason`, async () => {
@@ -95,9 +94,9 @@ describe('tools', { concurrency: 2 }, () => {
   })
 
   it('says so if npm took a flag for itself', async () => {
-    const env = { npm_lifecycle_event: 'tool', npm_config_size: 'true' }
-    const { code, stderr } = await run('tools/tool.ts mutate', ['--bar', '101'], env)
+    const env = { npm_lifecycle_event: 'tool', npm_config_seed: 'true' }
+    const { code, stderr } = await run('tools/tool.ts chaos', ['--slot-seconds', '13'], env)
     assert.equal(code, 1)
-    assert.match(stderr, /^mutate: npm took --size for itself because "--" is missing/)
+    assert.match(stderr, /^chaos: npm took --seed for itself because "--" is missing/)
   })
 })
