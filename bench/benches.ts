@@ -11,7 +11,6 @@ export type Amounts = {
   readonly isSmoke?: boolean
 }
 
-const FORWARDED_DUTIES = ['attestation', 'sync-message', 'none'] as const
 const HISTORY_DAYS = [365, 3_650] as const
 const SMOKE_SLOTS = 2
 const SMOKE_DAYS = 10
@@ -19,8 +18,6 @@ const SMOKE_STATE = { validators: 10_000, deposits: 1_000, registrations: 1_000 
 
 /** Each benchmark as a list of runs, so that a result can be printed as soon as it is known. */
 export const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Promise<BenchResult>)[]>> = {
-  // This plants 10,000 producers, and follows them for an epoch: 10 minutes.
-  crowd: ({ isSmoke }) => [async () => (await import('./crowd.ts')).benchCrowd(isSmoke ? SMOKE_SLOTS : undefined)],
   // This measures for 3 minutes, once all peers are connected.
   peers: ({ peers, isSmoke }) => [
     async () => (await import('./peers.ts')).benchPeers(isSmoke ? { peers, slots: 1 } : { peers }),
@@ -28,11 +25,6 @@ export const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (()
   // These take an hour or more.
   lines: ({ isSmoke }) => listLineRuns(isSmoke ? { runs: 1, slots: SMOKE_SLOTS } : {}),
   blocks: ({ isSmoke }) => listBlockRuns(isSmoke ? 1 : undefined),
-  // This takes 9 minutes.
-  forwarding: ({ isSmoke }) =>
-    FORWARDED_DUTIES.slice(0, isSmoke ? 1 : undefined).map(
-      (duty) => async () => (await import('./forwarding.ts')).benchForwarding(duty, isSmoke ? SMOKE_SLOTS : undefined),
-    ),
   // Building the larger chain takes most of its 15 minutes.
   history: ({ isSmoke }) =>
     (isSmoke ? [SMOKE_DAYS] : HISTORY_DAYS).map(

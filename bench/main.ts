@@ -4,7 +4,7 @@ import { type Amounts, BENCHES } from './benches.ts'
 import { type BenchResult, formatTable } from './support/figures.ts'
 import { describeMachine } from './support/machine.ts'
 
-const ON_REQUEST: readonly string[] = ['blocks', 'crowd', 'forwarding', 'history', 'lines', 'peers', 'seats']
+const ON_REQUEST: readonly string[] = ['blocks', 'history', 'lines', 'peers', 'seats']
 
 function parseCount(text: string): number {
   const count = Number(text)

@@ -115,7 +115,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
   }
 }
 
-export function toDutyPools(
+function toDutyPools(
   pools: readonly BenchPool[],
   chain: BenchChain,
   operatorAddresses: ReadonlyMap<ProducerId, Address>,
@@ -141,7 +141,7 @@ type Sharing = {
 }
 
 /** Returns one beacon node for all producers. The simulated time stands still while it answers. */
-export function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): BeaconNode {
+function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): BeaconNode {
   // One request serves all members.
   const answers = new BoundedMap<string, Promise<unknown>>(64)
 
@@ -185,16 +185,12 @@ export function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Shar
 
 type Seats = Pick<DutyServicePorts, 'clock' | 'beacon' | 'network' | 'log'> & {
   readonly key: Uint8Array
-  readonly chainId?: number
   readonly pools: readonly BenchPool[]
   readonly dutyPools: readonly Omit<DutyPool, 'self'>[]
 }
 
 /** Starts the shipped duties of a producer. It signs all, verifies nothing and keeps no records. */
-export function startProducer(
-  { key, clock, beacon, network, log, pools, dutyPools, chainId = 1 }: Seats,
-  signal: AbortSignal,
-): void {
+function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: Seats, signal: AbortSignal): void {
   const own = dutyPools.flatMap((pool) => {
     const memberIndex = pool.members.indexOf(network.self) + 1
     return memberIndex === 0 ? [] : [{ ...pool, self: memberIndex as MemberIndex }]
@@ -241,7 +237,7 @@ export function startProducer(
       completed: noop,
     },
     settings: {
-      domainSeparator: getDomainSeparator({ chainId: BigInt(chainId), contract: ADDRESSES.ceremonies }),
+      domainSeparator: getDomainSeparator({ chainId: 1n, contract: ADDRESSES.ceremonies }),
       firstRoundMs: 2_000,
     },
   }).start(signal)

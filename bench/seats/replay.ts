@@ -12,9 +12,9 @@ import type { Recorded } from './record.ts'
 type Other = { readonly node: P2pNetwork; readonly card: RegisteredPeer }
 
 /** Opens a node for each of the other producers. These nodes ignore what they receive. */
-export function openOtherNodes(producers = OTHERS): Promise<readonly Other[]> {
+export function openOtherNodes(): Promise<readonly Other[]> {
   return Promise.all(
-    producers.map(async (producer) => {
+    OTHERS.map(async (producer) => {
       const seed = hash('sha256', `peer ${producer}`, 'buffer')
       const node = await startNetwork({ ownProducerIds: [producer], seed, listen: ['/ip4/127.0.0.1/tcp/0'], log })
       node.forProducer(producer).onMessage('duty', () => {})

@@ -9,7 +9,7 @@ import { openStore } from '#operator/adapters/store/sqlite.ts'
 import { STATE_FILE } from '#operator/app/config.ts'
 import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 
-export const HOST = '127.0.0.1'
+const HOST = '127.0.0.1'
 const PASSWORD = 'a password of the bench'
 
 /** The data directory and the password file of the operator that a bench measures, in a temporary folder. */
@@ -32,11 +32,7 @@ export class OperatorFiles {
   }
 
   /** Reserves the operator's ports. Returns them, and what each of its producers would register. */
-  async reserveAddress(
-    keys: readonly { readonly operator: Address }[],
-    producers: readonly ProducerId[],
-    { isOpen = true } = {},
-  ) {
+  async reserveAddress(keys: readonly { readonly operator: Address }[], producers: readonly ProducerId[]) {
     const [port = 0, httpPort = 0] = await reserveFreePorts({ host: HOST, count: 2 })
     const listen = `/ip4/${HOST}/tcp/${port}`
     const seed = openPeerIdentity({ dataDir: this.dataDir, password: PASSWORD })
@@ -44,7 +40,7 @@ export class OperatorFiles {
       keys.map(async ({ operator }, index) => ({
         producer: producers[index] as ProducerId,
         operator,
-        address: await createPeerAddress({ address: isOpen ? listen : '', seed, operator }),
+        address: await createPeerAddress({ address: listen, seed, operator }),
       })),
     )
     return { listen, httpPort, ownCards }

@@ -1,12 +1,9 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 
-/** Milliseconds of a clock tick in /proc. */
-const TICK_MS = 10
-
 const readProcFile = (pid: number, file: string): string => readFileSync(`/proc/${pid}/${file}`, 'utf8')
 
 /** Returns a process and its children. */
-export function listProcessTree(pid: number): readonly number[] {
+function listProcessTree(pid: number): readonly number[] {
   const getStat = (other: string): string => {
     try {
       return readProcFile(Number(other), 'stat')
@@ -17,14 +14,6 @@ export function listProcessTree(pid: number): readonly number[] {
 
   const isChild = (other: string): boolean => getStat(other).split(') ')[1]?.split(' ')[1] === String(pid)
   return [pid, ...readdirSync('/proc').filter(isChild).map(Number)]
-}
-
-/** Returns the CPU time of an operator and its signer in ms, on Linux. */
-export function readCpuMs(pid: number): number {
-  const ticks = listProcessTree(pid).flatMap(
-    (processId) => readProcFile(processId, 'stat').split(') ')[1]?.split(' ').slice(11, 13) ?? [],
-  )
-  return TICK_MS * ticks.reduce((sum, count) => sum + Number(count), 0)
 }
 
 /**

@@ -1,4 +1,0 @@
-// Runs `openpools`, with forwarding in every other slot.
-import './every-other-slot.ts'
-
-await import('#cli/main.ts')
