@@ -105,8 +105,8 @@ export interface OperatorStatus extends OperatorSummary {
   readonly version: string
   /** The next fork of the chain, if this release does not know it. */
   readonly unknownFork: UnknownFork | null
-  /** When the earliest fork begins that one of its nodes lacks. An operator of version 0.8.0 leaves it out. */
-  readonly missingForkAt?: Milliseconds | null
+  /** When the earliest fork begins that one of its nodes lacks. */
+  readonly missingForkAt: Milliseconds | null
   /** Bytes that are free on the disk of the data directory. */
   readonly diskFree: number | null
   /** Wei that this account has for gas, as a decimal number. */
