@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { loadBeaconSpec, loadSchedule } from '#ethereum/beacon/api/spec.ts'
 import { readForkTimes } from '#ethereum/execution/fork-times.ts'
-import { findMissingClientFork } from '#operator/app/health/fork-checks.ts'
+import { findMissingClientFork } from '#operator/app/forks/outdated-nodes.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 
 const TIMEOUT_MS = 60_000

@@ -6,10 +6,10 @@ import type { UnknownFork } from '#ethereum/spec/forks.ts'
 import { getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
 import type { DialBackCount } from '#operator/ports/peers.ts'
+import type { OutdatedNode } from '../forks/outdated-nodes.ts'
 import type { Attesting } from '../status/attesting.ts'
 import type { NewsFacts } from './bad-news.ts'
 import type { Fault } from './checks.ts'
-import type { OutdatedNode } from './fork-checks.ts'
 import type { PoolFacts } from './pool-findings.ts'
 
 /** A beacon node or an execution client, with the checks that it fails. */

@@ -1,6 +1,6 @@
 import { EMPTY_NETWORK } from '#client/network-state.ts'
 import { toProducerId } from '#common/parse.ts'
-import { exchangeForks } from '#operator/app/node/fork-announcements.ts'
+import { exchangeForks } from '#operator/app/forks/announcements.ts'
 import type { MessageHandler } from '#operator/ports/peers.ts'
 import { encodeForkAnnouncement } from '#operator/protocol/messages/fork.ts'
 import { ProcessClock, Scheduler } from '#test/support/simulation/scheduler.ts'

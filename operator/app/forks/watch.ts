@@ -18,13 +18,13 @@ import {
 import { getEpochAt, getEpochStartTime } from '#ethereum/spec/slots.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { redactUrl } from '#rpc/url.ts'
+import { pollEachMinute } from '../poll.ts'
 import {
   findMissingBeaconFork,
   findMissingClientFork,
   type NamedSchedule,
   type OutdatedNode,
-} from '../health/fork-checks.ts'
-import { pollEachMinute } from '../poll.ts'
+} from './outdated-nodes.ts'
 
 const TIMEOUT_MS = 10_000
 

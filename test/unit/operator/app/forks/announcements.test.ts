@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import type { NetworkState } from '#client/network-state.ts'
 import { toProducerId } from '#common/parse.ts'
-import { describeOutdatedNode, findUpdateDeadline, type NamedSchedule } from '#operator/app/health/fork-checks.ts'
-import { EXPIRY_EPOCHS, exchangeForks, REPEAT_EPOCHS } from '#operator/app/node/fork-announcements.ts'
+import { EXPIRY_EPOCHS, exchangeForks, REPEAT_EPOCHS } from '#operator/app/forks/announcements.ts'
+import { describeOutdatedNode, findUpdateDeadline, type NamedSchedule } from '#operator/app/forks/outdated-nodes.ts'
 import type { MessageHandler } from '#operator/ports/peers.ts'
 import {
   decodeForkAnnouncement,
