@@ -5,7 +5,8 @@ import type { PoolId, ProducerId } from '#common/ids.ts'
 import { getForkTime, listVersionedForks } from '#ethereum/spec/forks.ts'
 import type { SlotSchedule } from '#ethereum/spec/slots.ts'
 import type { ForkAnnouncement } from '#operator/protocol/messages/fork.ts'
-import type { NamedSchedule, OutdatedNode } from './outdated-nodes.ts'
+import type { OutdatedNode } from './outdated-nodes.ts'
+import type { NamedSchedule } from './schedules.ts'
 
 export type Cluster = { readonly poolId: PoolId; readonly members: readonly ProducerId[] }
 

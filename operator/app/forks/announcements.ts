@@ -13,7 +13,8 @@ import {
   type ForkAnnouncement,
 } from '#operator/protocol/messages/fork.ts'
 import { type Cluster, findAnnouncedFork } from './announced-forks.ts'
-import type { NamedSchedule, OutdatedNode } from './outdated-nodes.ts'
+import type { OutdatedNode } from './outdated-nodes.ts'
+import type { NamedSchedule } from './schedules.ts'
 
 /** An unchanged announcement is repeated after this many epochs, in case it was lost. That is 6.8 hours on mainnet. */
 export const REPEAT_EPOCHS = 64

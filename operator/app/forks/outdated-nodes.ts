@@ -15,12 +15,10 @@ import {
 } from '#ethereum/spec/forks.ts'
 import { getEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
 import { isDraftFork } from '#ethereum/spec/unreadable.ts'
+import type { NamedSchedule } from './schedules.ts'
 
 /** Execution clients have no time for these forks. One that has no blocks yet may name a later fork as its next. */
 const UNTIMED_FORKS: readonly string[] = ['altair', 'bellatrix']
-
-/** A beacon node's forks, with its URL without secrets. */
-export type NamedSchedule = NodeForks & { readonly name: string }
 
 /** A fork that a node lacks. */
 export type MissingFork = {
@@ -37,6 +35,39 @@ export type OutdatedNode = MissingFork & {
   readonly kind: 'beacon node' | 'execution client'
   /** Its URL without secrets. */
   readonly node: string
+}
+
+/** An execution client's forks, with its URL without secrets. `times` is undefined if the client has not given them. */
+export type ClientForks = { readonly name: string; readonly times: ForkTimes | undefined }
+
+type ListOutdatedNodesParameters = {
+  readonly schedules: readonly NamedSchedule[]
+  readonly clients: readonly ClientForks[]
+  readonly spec: SlotSchedule
+  /** Unix milliseconds. */
+  readonly now: number
+}
+
+/** Compares each beacon node and execution client with the schedules of all beacon nodes. */
+export function listOutdatedNodes({
+  schedules,
+  clients,
+  spec,
+  now,
+}: ListOutdatedNodesParameters): readonly OutdatedNode[] {
+  const outdated: OutdatedNode[] = []
+
+  for (const schedule of schedules) {
+    const fork = findMissingBeaconFork(schedule, schedules, spec, now)
+    if (fork !== undefined) outdated.push({ ...fork, kind: 'beacon node', node: schedule.name })
+  }
+
+  for (const client of clients) {
+    const fork = findMissingClientFork(client.times, schedules, spec)
+    if (fork !== undefined) outdated.push({ ...fork, kind: 'execution client', node: client.name })
+  }
+
+  return outdated
 }
 
 /** Returns the earliest fork of any schedule that `isMissing`. */

@@ -4,7 +4,8 @@ import { describe, it } from 'node:test'
 import type { NetworkState } from '#client/network-state.ts'
 import { toProducerId } from '#common/parse.ts'
 import { EXPIRY_EPOCHS, exchangeForks, REPEAT_EPOCHS } from '#operator/app/forks/announcements.ts'
-import { describeOutdatedNode, findUpdateDeadline, type NamedSchedule } from '#operator/app/forks/outdated-nodes.ts'
+import { describeOutdatedNode, findUpdateDeadline } from '#operator/app/forks/outdated-nodes.ts'
+import type { NamedSchedule } from '#operator/app/forks/schedules.ts'
 import type { MessageHandler } from '#operator/ports/peers.ts'
 import {
   decodeForkAnnouncement,
