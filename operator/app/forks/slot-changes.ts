@@ -6,7 +6,7 @@ import { getEpochStartTime } from '#ethereum/spec/slots.ts'
 
 /**
  * Sets `spec.slotChanges`, which the operator's clock follows, to what most beacon nodes serve.
- * @param schedules one for each node, in the configured order
+ * @param schedules one for each node, in the configured order. Undefined if it has not responded, or is on another chain
  */
 export function applySlotChanges(spec: ChainSpec, schedules: readonly (Schedule | undefined)[], log: Log): void {
   const current = spec.slotChanges ?? []

@@ -21,7 +21,7 @@ type WatchForksParameters = {
 type WatchedForks = {
   /** Returns the next fork that this release does not know. */
   readonly unknownFork: () => UnknownFork | undefined
-  /** Applies `allowsDeposits` to all schedules. False until each node has answered or failed once. */
+  /** Applies `allowsDeposits` to all schedules. False until the first poll has ended, or if none is of this chain. */
   readonly mayDeposit: () => boolean
   /** Returns the schedules of the beacon nodes that are on this chain. */
   readonly listSchedules: () => readonly NamedSchedule[]
@@ -40,11 +40,12 @@ export function watchForks({ urls, rpcUrls = [], spec, log }: WatchForksParamete
 
   const read = async (): Promise<UnknownFork | undefined> => {
     await schedules.read()
-    applySlotChanges(spec, schedules.getOfAnyChain(), log)
+    applySlotChanges(spec, schedules.getOfOwnChain(), log)
 
+    // A node on another chain cannot allow deposits. But it can stop them, because a wrong deposit may burn the ETH.
     const all = schedules.getOfAnyChain().filter((schedule) => schedule !== undefined)
     const allForks = all.map(({ forks }) => forks)
-    mayDeposit = allowsDeposits(allForks, knownForks)
+    mayDeposit = listSchedules().length > 0 && allowsDeposits(allForks, knownForks)
 
     const fork = findEarliestUnknownFork(all, spec)
     if (fork !== undefined) warnOfUnknownFork(fork)
