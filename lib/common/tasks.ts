@@ -53,7 +53,7 @@ type Entry = {
   failure: ({ readonly reason: string; readonly firstAt: number; readonly lastAt: number } & FailureCode) | undefined
 }
 
-/** Remembers how the tasks of one process are doing. `operator/app/health/rows/other.ts` judges the result. */
+/** Remembers how the tasks of one process are doing. `operator/app/health/rows/tasks.ts` judges the result. */
 export class TaskMonitor implements TaskReporter {
   readonly #entries = new Map<string, Entry>()
   readonly #now: () => number

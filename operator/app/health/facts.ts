@@ -1,22 +1,47 @@
 import type { Producer } from '#client/network-state.ts'
+import type { ClusterSummary } from '#client/operator/status.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { TaskState } from '#common/tasks.ts'
+import type { ChainView, GasStatus } from '#contracts/ports.ts'
 import type { EndpointHealth } from '#ethereum/ports/health.ts'
 import type { UnknownFork } from '#ethereum/spec/forks.ts'
 import { getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
+import type { DutyRecord } from '#operator/duties/tracker.ts'
 import type { DialBackCount } from '#operator/ports/peers.ts'
+import type { BondLosses } from '../account/bond-losses.ts'
 import type { OutdatedNode } from '../forks/outdated-nodes.ts'
 import type { Attesting } from '../status/attesting.ts'
-import type { NewsFacts } from './bad-news.ts'
+import type { Incidents } from '../status/incidents.ts'
+import type { NetworkCondition } from '../status/network-condition.ts'
+import type { PoolStatus } from '../status.ts'
 import type { Fault } from './checks.ts'
-import type { PoolFacts } from './pool-findings.ts'
 
 /** A beacon node or an execution client, with the checks that it fails. */
 export type NodeFacts = EndpointHealth & { readonly faults: readonly Fault[] }
 
+export type PoolFacts = {
+  readonly seats: readonly PoolStatus[]
+  readonly clusters: readonly ClusterSummary[]
+  /** The latest proposals and payloads of all seats. */
+  readonly blocks: readonly DutyRecord[]
+}
+
 /** What an operator knows about itself at one moment. A part is undefined until the start has got that far. */
-export type Facts = NewsFacts & {
+export type Facts = {
+  /** Unix milliseconds. */
+  readonly now: number
+  /** How long the operator's services have been running. 0 while it starts or stands by. */
+  readonly runningMs: number
+  readonly ownProducerIds: readonly ProducerId[] | undefined
+  readonly spec: SlotSchedule | undefined
+  readonly view: ChainView | undefined
+  readonly condition: NetworkCondition | undefined
+  readonly bondLosses: ReadonlyMap<ProducerId, BondLosses | undefined> | undefined
+  readonly incidents: Incidents | undefined
+  readonly gasLimits: GasStatus | undefined
+  /** The parameter `checkInValidity`. */
+  readonly checkInValidityMs: number | undefined
   /** What the process waits for. Undefined once it runs or stands by. */
   readonly starting: string | undefined
   readonly diskFailure: unknown

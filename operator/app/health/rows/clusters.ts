@@ -1,25 +1,25 @@
-// The findings about clusters and peers.
+// The findings about this operator's clusters and their duties. Each finder names all its pools in few cases, so that
+// one outage is one finding, however many seats the operator has.
 
+import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import type { ClusterSummary } from '#client/operator/status.ts'
+import { formatIds } from '#common/text.ts'
 import { getSlotAt } from '#ethereum/spec/slots.ts'
-import { hasEndpoint, tryParsePeerAddress } from '#operator/adapters/p2p/identity.ts'
-import { findMissedDuties } from '../bad-news.ts'
-import { type Facts, listOthers } from '../facts.ts'
-import {
-  type Case,
-  findAbsentSeats,
-  findCutOff,
-  findDisagreement,
-  findLostBlocks,
-  findMissingShares,
-  findSilentMembers,
-  findStoppedPools,
-  LOST_BLOCK_EPOCHS,
-} from '../pool-findings.ts'
+import { listSilentOthers } from '../../status/clusters.ts'
+import type { Inclusion } from '../../status/incidents.ts'
+import type { Facts, PoolFacts } from '../facts.ts'
 import { findStalled } from './machine.ts'
-import { CHECK_INS, MAX_LISTED, NOTHING, type Row } from './row.ts'
+import { type Case, NOTHING, namePools, type Row } from './row.ts'
 
-/** For this long it is normal to have no relay or peer, for example after a start or a change of address. */
-const CONNECT_MS = 30_000
+/** A lost block is a warning for at most this many epochs: about three and a half hours on mainnet. */
+export const LOST_BLOCK_EPOCHS = 32
+/** A seat is absent if it has missed this many of its pool's latest attestations. A restart costs up to two. */
+const ABSENCE = { missed: 3, of: 8 }
+/** A pool has stopped if it has signed none of this many attestations in a row. */
+const STOPPED_ATTESTATIONS = 3
+const MAX_MISSED_FRACTION = 0.1
+/** One seat attests about nine times an hour, so a single miss already exceeds that fraction. */
+const MIN_MISSED_DUTIES = 3
 const TELL_MEMBERS = 'keep this operator running, and contact the missing producers if you know them'
 
 export const CLUSTER_ROWS = {
@@ -115,48 +115,67 @@ export const CLUSTER_ROWS = {
     advice: 'see the missed duties in "openpools status --verbose". This warning clears automatically',
     find: findMissedDuties,
   },
-  SEEKING_RELAY: {
-    title: 'no relay yet',
-    blame: 'unknown',
-    subject: 'peers',
-    stops: CHECK_INS,
-    isUnproven: true,
-    meaning: 'The operator has no open port, and has been without a relay for less than 30 seconds.',
-    advice: 'wait a moment',
-    find: ({ isolation }) =>
-      isolation?.needsRelay && isolation.ms < CONNECT_MS && 'the operator is looking for a relay',
-  },
-  SEEKING_PEERS: {
-    title: 'no peers yet',
-    blame: 'unknown',
-    subject: 'peers',
-    stops: ['check-ins'],
-    isUnproven: true,
-    meaning: 'The operator has an open port, and has been without a connection for less than 30 seconds.',
-    advice: 'wait a moment',
-    find: ({ isolation }) =>
-      isolation?.needsRelay === false && isolation.ms < CONNECT_MS && 'the operator is looking for peers',
-  },
-  NO_RELAY: {
-    title: 'this operator has no relay',
-    blame: 'unknown',
-    subject: 'peers',
-    stops: CHECK_INS,
-    meaning: 'This operator has no open port, and no other operator is relaying for it.',
-    advice: 'if this machine has IPv4 internet access, contact those producers, or open a port and set --address',
-    find: (facts) => facts.isolation?.needsRelay && describeIsolation(facts, 'no member can reach this operator'),
-  },
-  NO_PEERS: {
-    title: 'this operator has no peers',
-    blame: 'unknown',
-    subject: 'peers',
-    stops: CHECK_INS,
-    meaning: 'The network has other operators, but none is connected.',
-    advice: 'check the firewall, and that this machine has IPv4 internet access',
-    find: (facts) =>
-      facts.isolation?.needsRelay === false && describeIsolation(facts, 'no other operator is connected'),
-  },
 } as const satisfies Readonly<Record<string, Row>>
+
+/** Returns one case for all pools in a state whose other members are silent. `toTitle` gets the pools' names and count. */
+function findSilentMembers(
+  { clusters }: PoolFacts,
+  state: ClusterSummary['state'],
+  toTitle: (names: string, count: number) => string,
+): Case | undefined {
+  const found = clusters.filter((cluster) => cluster.state === state && listSilentOthers(cluster).length > 0)
+  if (found.length === 0) return undefined
+
+  const silent = formatIds('producer', found.flatMap(listSilentOthers))
+  return {
+    title: toTitle(namePools(found), found.length),
+    cause: `no message from ${silent} for the latest attestation`,
+  }
+}
+
+function findCutOff({ clusters }: PoolFacts): Case | false {
+  const found = clusters.filter(({ state }) => state === 'cut off')
+  const attesting = found.filter(({ recent }) => recent.at(-1)?.isOnChain)
+  if (attesting.length > 0)
+    return `the latest attestation of ${namePools(attesting)} is on chain, but too few of its signatures reached this operator`
+  return (
+    found.length > 0 &&
+    'it has not heard from any other member, so either they are all down or their messages are not arriving'
+  )
+}
+
+/** Finds the pools that have stopped for any reason but a missing quorum, which is critical from the first loss on. */
+function findStoppedPools({ clusters }: PoolFacts): Case | false {
+  const found = clusters.filter(({ state, recent }) => {
+    const lost = recent.slice(-STOPPED_ATTESTATIONS).filter(({ isSigned, isOnChain }) => !isSigned && !isOnChain)
+    return lost.length === STOPPED_ATTESTATIONS && state !== 'no quorum' && state !== 'unknown'
+  })
+  return found.length > 0 && `the last ${STOPPED_ATTESTATIONS} attestations of ${namePools(found)} were not signed`
+}
+
+function findDisagreement({ clusters }: PoolFacts): Case | false {
+  const found = clusters.filter(({ state }) => state === 'no agreement')
+  return (
+    found.length > 0 &&
+    `enough members of ${namePools(found)} were online, but they did not sign the latest attestation`
+  )
+}
+
+/** Finds the operator's own seats that hold a share, and do not sign although other members do. */
+function findAbsentSeats({ clusters, seats }: PoolFacts): Case | false {
+  const shareless = listShareless(seats)
+  const absent = clusters.flatMap(({ poolId, own, recent, state, silent }) => {
+    const countMisses = (id: number): number =>
+      recent.slice(-ABSENCE.of).filter(({ isSigned, heard }) => isSigned && !heard.includes(id)).length
+    return own
+      .filter((id) => countMisses(id) >= ABSENCE.missed || (state === 'lacks own seat' && silent.includes(id)))
+      .filter((id) => !shareless.some((seat) => seat.poolId === poolId && seat.producerId === id))
+      .map((producerId) => ({ poolId, producerId }))
+  })
+  return (
+    absent.length > 0 && `recent attestations of ${namePools(absent)} lack the signature of ${nameProducers(absent)}`
+  )
+}
 
 /** Finds the producers that attest nowhere while others of this operator do, unless their clusters explain that. */
 function findLoneStalls(facts: Facts): readonly Case[] {
@@ -168,23 +187,50 @@ function findLoneStalls(facts: Facts): readonly Case[] {
   )
 }
 
-function describeIsolation(facts: Facts, problem: string): Case | undefined {
-  const { isolation } = facts
-  if (isolation === undefined || isolation.ms < CONNECT_MS) return undefined
-  if (!isolation.hasIpv4)
-    return {
-      cause: `${problem}, and this machine has no IPv4 address`,
-      advice: 'give this machine IPv4 access, which operators require',
-    }
-
-  const silent = listOthers(facts).flatMap((producer) =>
-    tryParsePeerAddress(producer)
-      .filter(hasEndpoint)
-      .map(({ address }) => `producer ${producer.id} at ${String(address).split('/p2p/')[0]}`),
+const nameProducers = (seats: readonly { readonly producerId: number }[]): string =>
+  formatIds(
+    'producer',
+    seats.map(({ producerId }) => producerId),
   )
-  if (silent.length === 0) return `${problem}, and no other known producer has an open port`
 
-  // A full relay hangs up, which looks the same from here.
-  const relays = `${silent.slice(0, MAX_LISTED).join(', ')}${silent.length > MAX_LISTED ? ' and others' : ''}`
-  return `${problem}, and all known relays are unreachable or full: ${relays}`
+/** A member of the next cluster has no share yet, and needs none. */
+const listShareless = (seats: PoolFacts['seats']): PoolFacts['seats'] =>
+  seats.filter(
+    ({ phase, members, producerId, share }) => phase !== 'key generation' && members.includes(producerId) && !share,
+  )
+
+function findMissingShares({ seats }: PoolFacts): Case | false {
+  const found = listShareless(seats)
+  return (
+    found.length > 0 &&
+    `${nameProducers(found)} cannot sign for ${namePools(found)}, after a missed ceremony or a lost file`
+  )
+}
+
+/** Finds the blocks from `oldestSlot` on that are not on the chain, or whose payloads are not. */
+function findLostBlocks({ blocks }: PoolFacts, oldestSlot: number): Case | undefined {
+  const lost = blocks.filter(({ slot, included }) => included === false && slot >= oldestSlot)
+  const [last] = lost.toSorted((a, b) => b.slot - a.slot)
+  if (last === undefined) return undefined
+
+  // If one of the operator's own seats has failed, its other seats see only that a member has.
+  const reasons = lost
+    .filter(({ slot }) => slot === last.slot)
+    .map(({ reason = 'NOT_INCLUDED' }) => MISSED_DUTY_REASONS[reason])
+  const { short, blame } = reasons.reduce((chosen, reason) => (reason.blame === 'machine' ? reason : chosen))
+  const count = new Set(lost.map(({ slot }) => slot)).size
+  return {
+    title: `${namePools(lost)} recently lost ${count === 1 ? 'a block' : `${count} blocks`}`,
+    cause: `the last loss was in slot ${last.slot} (${short})`,
+    blame,
+  }
+}
+
+function findMissedDuties({ incidents }: Facts): Case | undefined {
+  const isPoor = ({ included, missed }: Inclusion): boolean =>
+    missed >= MIN_MISSED_DUTIES && missed > MAX_MISSED_FRACTION * (included + missed)
+  if (!incidents?.inclusion.every(isPoor)) return undefined
+
+  const [{ included, missed }] = incidents.inclusion
+  return `${missed} of the last hour’s ${included + missed} duties are not on chain`
 }

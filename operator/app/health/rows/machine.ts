@@ -11,8 +11,7 @@ import { MAX_SILENT_EPOCHS } from '../../status/attesting.ts'
 import { describeLateFinality } from '../../status/stalls.ts'
 import { compareHeadWithClock, type Fault, getMaxHeadAgeSlots } from '../checks.ts'
 import { type Facts, isUsable, listOthers, type NodeFacts, type Producers } from '../facts.ts'
-import type { Case } from '../pool-findings.ts'
-import { CHECK_INS, LEASE, NOTHING, READINESS, type Row } from './row.ts'
+import { type Case, CHECK_INS, LEASE, NOTHING, READINESS, type Row } from './row.ts'
 
 const DISK_FULL_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 const NODE_LABELS = { beacon: 'the beacon node', execution: 'the execution client' } as const

@@ -1,6 +1,15 @@
 import type { Finding, Stopped } from '#client/operator/status.ts'
+import { formatIds } from '#common/text.ts'
 import type { Facts } from '../facts.ts'
-import type { Case } from '../pool-findings.ts'
+
+/** One case of a row: its cause, and whatever it knows better than the row. */
+export type Case =
+  | string
+  | (Pick<Finding, 'cause'> &
+      Partial<Pick<Finding, 'title' | 'advice' | 'blame' | 'producerId'>> & {
+        /** It is a fault of a node that is not in use, so nothing else follows from it. */
+        readonly isAboutFallback?: boolean
+      })
 
 export type Row = Pick<Finding, 'subject' | 'title' | 'blame' | 'stops' | 'advice'> & {
   readonly meaning: string
@@ -23,4 +32,10 @@ export const CHECK_INS: readonly Stopped[] = ['readiness', 'check-ins']
 export const LEASE: readonly Stopped[] = ['readiness', 'check-ins', 'lease']
 
 export const MAX_LISTED = 3
+export const namePools = (pools: readonly { readonly poolId: number }[]): string =>
+  formatIds(
+    'pool',
+    pools.map(({ poolId }) => poolId),
+    MAX_LISTED,
+  )
 export const seeRunbook = (section: string): string => `See "${section}" in docs/runbooks.md`
