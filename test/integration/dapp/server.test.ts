@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { after, before, it } from 'node:test'
 import { forwardRpc } from '#dapp/server/forward.ts'
 import { servePage } from '#dapp/server/serve.ts'
-import { readProofCall } from '#dapp/src/proof-response.ts'
+import { readProofStep } from '#dapp/src/proof-response.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
 /** An execution client that answers each question with its method. */
@@ -170,7 +170,7 @@ it('builds one balance proof at a time, and none for another website', async () 
 })
 
 for (const [outcome, finish, expected] of [
-  ['its call', () => ({ to: '0x01', data: '0x02' }), { to: '0x01', data: '0x02', value: 0n }],
+  ['its call', () => ({ to: '0x01', data: '0x02' }), { kind: 'send', call: { to: '0x01', data: '0x02', value: 0n } }],
   ['its failure', () => assert.fail('too slow'), 'Error: The balances cannot be proven now: too slow'],
 ] as const) {
   it(`tells the page the progress of a slow proof before ${outcome}`, async (t) => {
@@ -190,7 +190,7 @@ for (const [outcome, finish, expected] of [
     const headers = { 'content-type': 'application/json' }
     const response = await fetch(`${slow.url}proof`, { method: 'POST', body: '{"request":"3"}', headers })
 
-    assert.deepEqual(await readProofCall(response, shown.resolve).catch(String), expected)
+    assert.deepEqual(await readProofStep(response, shown.resolve).catch(String), expected)
     assert.equal(await shown.promise, 'halfway')
   })
 }
