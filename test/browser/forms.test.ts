@@ -451,7 +451,7 @@ describe('the page', {
     await tab.to(`rewards/${user.address}`)
 
     const rows = await downloadTaxFile(tab.page)
-    const transactions = rows.filter(({ type }) => type !== 'reward')
+    const transactions = rows.filter(({ transaction }) => transaction !== '')
     assert.deepEqual(
       transactions.map(({ type, transaction }) => [type, transaction]),
       [
