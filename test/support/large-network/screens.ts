@@ -17,7 +17,8 @@ export const SCREEN_BUDGETS: Readonly<Record<ScreenName, { readonly load: Budget
   stake: { load: { requests: 40, kilobytes: 30 }, refresh: PLAIN_REFRESH },
   wrap: { load: { requests: 40, kilobytes: 30 }, refresh: PLAIN_REFRESH },
   withdraw: { load: { requests: 60, kilobytes: 180 }, refresh: PLAIN_REFRESH },
-  rewards: { load: { requests: 60, kilobytes: 80 }, refresh: PLAIN_REFRESH },
+  // Each refresh reads the newest blocks' logs again, and checks the statement against the state.
+  rewards: { load: { requests: 60, kilobytes: 80 }, refresh: { requests: 40, kilobytes: 25 } },
   // It adds up every pool's balance, so it needs the whole proof.
   reserves: {
     load: { requests: 45, kilobytes: 600, perThousandPools: { requests: 10, kilobytes: 450 } },
