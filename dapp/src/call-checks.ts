@@ -17,11 +17,6 @@ export function assertExactAmount({ addresses }: Pick<Network, 'addresses'>, cal
     throw new Error('This page does not sign an unlimited amount.')
 }
 
-/** Returns whether a call claims withdrawal requests, and so adds to the ETH with which its sender pays for gas. */
-export const isClaim = ({ addresses }: Network, call: Call): boolean =>
-  isCallOf(call, addresses.withdrawalQueue) &&
-  getInterface('withdrawalQueue').parseTransaction(call)?.name === 'claimWithdrawals'
-
 /** Returns the calls without the first one if that is an approval which the account's allowance already covers. */
 export async function dropGrantedApproval(
   network: Network,

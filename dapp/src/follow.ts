@@ -43,15 +43,9 @@ function applyOutcome(open: Transaction, { outcome, hash }: InclusionResult): Tr
 const listOtherActions = ({ id, account }: Transaction): readonly Transaction[] =>
   transactions.value.filter((other) => other.id !== id && other.account === account)
 
-/**
- * Returns whether the user has dismissed an action, and has the same call open again. One transaction must not close
- * both. Unless its hash decides, the repetition takes it, so that the warning of an open prompt stays.
- */
-function isRepeated(transaction: Transaction, { to, data, value }: Sent): boolean {
-  const isRepetition = ({ isDismissed, sent }: Transaction) =>
-    !isDismissed && sent?.to === to && sent.data === data && sent.value === value
-  return transaction.isDismissed === true && listOtherActions(transaction).some(isRepetition)
-}
+/** Returns the account's other actions that have the same call open, as after a user has dismissed and repeated one. */
+const listTwins = (transaction: Transaction, { to, data, value }: Sent): readonly Transaction[] =>
+  listOtherActions(transaction).filter(({ sent }) => sent?.to === to && sent.data === data && sent.value === value)
 
 type Sources = { readonly network: Network; readonly wallet: Connection | undefined }
 
@@ -80,8 +74,17 @@ async function follow(transaction: Transaction, sent: Sent, { network, wallet }:
   await refresh()
   signal.throwIfAborted()
 
-  // The next change of the repetition's record starts this search again.
-  if (result.hash !== undefined && result.hash !== hash && isRepeated(transaction, sent)) return
+  // One transaction must not close two actions. Unless its hash decides, the repetition takes it, so that the warning of
+  // the open prompt stays. The next change of the repetition's record starts this search again.
+  const twins = listTwins(transaction, sent)
+  const isRepeated = transaction.isDismissed && twins.some(({ isDismissed }) => !isDismissed)
+  if (isRepeated && result.hash !== undefined && result.hash !== hash) return
+
+  // A wallet can report a batch as done without its hash. The twins then have to skip all blocks that may have it.
+  if (result.outcome === 'done' && result.hash === undefined) {
+    const head = store.view.value?.block.number ?? block
+    for (const twin of twins) updateTransaction(twin.id, { sent: twin.sent && { ...twin.sent, block: head } })
+  }
 
   updateTransaction(transaction.id, applyOutcome(transaction, result))
 }

@@ -234,7 +234,7 @@ describe('the page of a network with pools', {
 
       const requestCount = visit.wallet.transactionRequests
       await visit.button('Change the address').click()
-      await visit.waitForText('This producer belongs to another account')
+      await visit.waitForText('Only another account can do this for the producer')
       assert.equal(visit.wallet.transactionRequests, requestCount)
 
       await field.fill(await printed(10))

@@ -213,6 +213,33 @@ describe('what the page asks a wallet to sign', {
       })
     }
 
+    for (const [wallet, name, atomic] of [
+      ['a plain wallet', 'stake', 'ready'],
+      ['a wallet with batches', 'lockCdt', 'supported'],
+    ] as const) {
+      it(`keeps its warning if it is repeated after a reload, and ${wallet} answers late`, async (t) => {
+        const scene = await prepare(t, name)
+        const { tab } = scene
+        tab.wallet.atomic = atomic
+        await dismissPrompt(scene, name)
+        await tab.page.reload()
+        await ACTION_CASES[name].fill?.(scene)
+        const { broadcast } = tab.wallet
+        // The wallet sends the repetition's last call, but never says so.
+        tab.wallet.broadcast = (signed, transaction) => {
+          const sending = broadcast(signed, transaction)
+          return transaction.to === chain.addresses.cdt ? sending : new Promise(() => undefined)
+        }
+
+        await click(scene, name)
+        await tab.waitForText(/^Done\. /)
+        await waitForSearch(tab)
+
+        assert.equal(await tab.page.locator('.transaction').count(), 1)
+        assert.equal(await countWarnings(tab), 1)
+      })
+    }
+
     it('shows its own result if it is confirmed after a repetition and a reload', async (t) => {
       const scene = await prepare(t, 'stake')
       const { tab, user } = scene

@@ -142,6 +142,18 @@ describe('what the screens say', {
     assert.equal(await tab.page.locator('.transaction p.done').textContent(), 'Done. The ETH is in your account.')
   })
 
+  it('leads an owner to the statement of a producer that has withdrawn its bond', async (t) => {
+    const user = await createHolder(t)
+    await windDown(chain)
+    await chain.producers.connect(user).withdrawBond(1)
+    const tab = await openTab(t, user)
+    await tab.to('producer')
+
+    await tab.page.getByRole('link', { name: 'Producer 1' }).click()
+
+    await tab.button('Download as CSV').waitFor()
+  })
+
   it('shows a second slashing before the next balance proof at the next refresh', async (t) => {
     const tab = await openTab(t, await createHolder(t))
     const slashed = tab.page.locator('td strong', { hasText: 'Slashed' })

@@ -2,7 +2,7 @@ import { type Signal, useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import type { Network } from '#client/network.ts'
 import type { ActionName } from '../actions.ts'
-import { LossError } from '../network-fee.ts'
+import { FeeWarning } from '../network-fee.ts'
 import { type Calls, type CheckFees, send } from '../send.ts'
 import { isWrongChain, store } from '../state.ts'
 import { isOpen, type Stage, transactions } from '../transactions.ts'
@@ -56,25 +56,25 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
     )
 
   // A warning is about one amount, and does not carry over to another.
-  const loss = useSignal<{ readonly message: string; readonly key: string } | undefined>(undefined)
-  const lossKey = `${name} ${figure}`
+  const warning = useSignal<{ readonly message: string; readonly key: string } | undefined>(undefined)
+  const warningKey = `${name} ${figure} ${props.input?.value}`
 
-  const submit = async (moved: bigint | undefined) => {
+  const submit = async ({ ignoresWarning }: { readonly ignoresWarning: boolean }) => {
     if (wallet === undefined || network === undefined || findOpen() !== undefined) return
 
-    const { input } = props
+    const { input, moved } = props
     const typed = input?.value
     const buildCalls = (checkFees: CheckFees) => calls(wallet, network, checkFees)
-    loss.value = undefined
+    warning.value = undefined
 
-    const result = await send({ action: name, figure, subject, wallet, network, moved, buildCalls })
-    if (result instanceof LossError) loss.value = { message: result.message, key: lossKey }
+    const result = await send({ action: name, figure, subject, wallet, network, moved, ignoresWarning, buildCalls })
+    if (result instanceof FeeWarning) warning.value = { message: result.message, key: warningKey }
     else if (result && input !== undefined && input.value === typed) input.value = ''
   }
 
   const open = findOpen()
   const canSend = store.overview.value !== undefined && inputError === undefined && !isDisabled && open === undefined
-  const lossMessage = canSend && loss.value?.key === lossKey ? loss.value.message : undefined
+  const warningMessage = canSend && warning.value?.key === warningKey ? warning.value.message : undefined
   return (
     <div class="action">
       {wallet === undefined || isWrongChain.value ? (
@@ -86,7 +86,7 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
           disabled={!canSend}
           onClick={(event) => {
             event.preventDefault()
-            void submit(props.moved)
+            void submit({ ignoresWarning: false })
           }}
         >
           {open === undefined ? children : STAGE_LABELS[open.stage]}
@@ -95,10 +95,10 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
       <p class="error" role="status">
         {/* A refresh can show the new balance while the action is still open. The input then looks invalid. */}
         {open === undefined && inputError}
-        {lossMessage !== undefined && `${lossMessage} Nothing was sent.`}
+        {warningMessage !== undefined && `${warningMessage} Nothing was sent.`}
       </p>
-      {lossMessage !== undefined && (
-        <button type="button" class="quiet" onClick={() => void submit(undefined)}>
+      {warningMessage !== undefined && (
+        <button type="button" class="quiet" onClick={() => void submit({ ignoresWarning: true })}>
           Send it anyway
         </button>
       )}

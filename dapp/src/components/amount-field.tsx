@@ -1,5 +1,5 @@
 import { type Signal, useSignal } from '@preact/signals'
-import { useId } from 'preact/hooks'
+import { useEffect, useId } from 'preact/hooks'
 import { explainError } from '#client/refusals.ts'
 import { formatExactEth } from '#common/amounts.ts'
 import { formatAmount } from '../format.ts'
@@ -22,6 +22,9 @@ export function AmountField({ label, unit, text, balance, getMax = async () => b
   const id = useId()
 
   const maxError = useSignal<string | undefined>(undefined)
+  useEffect(() => {
+    maxError.value = undefined
+  }, [balance])
 
   const setText = (typed: string) => {
     text.value = typed
