@@ -46,6 +46,14 @@ describe('NodeProvider', { concurrency: true }, () => {
     await assert.rejects(new NodeProvider(withTimeout(silent, 1), 1).call({ to }), { code: 'TIMEOUT' })
   })
 
+  it('blames the node for null in place of bytes or logs', async () => {
+    const provider = createProvider(() => null)
+
+    await assert.rejects(provider.call({ to }), { code: 'MALFORMED' })
+    await assert.rejects(provider.getCode(to), { code: 'MALFORMED' })
+    await assert.rejects(provider.getLogs({ address: to }), { code: 'MALFORMED' })
+  })
+
   it('throws a revert without a retry, also if a wallet has wrapped it', async () => {
     const revert = { code: 3, message: 'execution reverted', data: TOO_SMALL }
 
