@@ -3,15 +3,20 @@ import { shellQuote } from '#cli/support/arguments.ts'
 import { formatCommand } from '#cli/support/settings.ts'
 import type { Address } from '#common/ids.ts'
 import { formatIds } from '#common/text.ts'
+import { findDescriptor } from '#ethereum/keys/input-file.ts'
 import type { ChangeOwnerRequest, ProducerOutcome } from './types.ts'
 
 /** The wallet that the user has named, and so the only owner that we may recommend. */
 type Sender = { readonly address: Address; readonly keyFile?: string; readonly passwordFile?: string | undefined }
 
+/** No later command could open a descriptor of this process, such as the pipe of `<(…)`. */
+const isReusable = (path: string | undefined): path is string =>
+  path !== undefined && findDescriptor(path) === undefined
+
 /** Returns the flags of `init` that save a wallet as the owner. */
 function formatOwnerFlags({ address, keyFile, passwordFile }: Sender): string {
-  if (keyFile === undefined) return `--owner ${getAddress(address)}`
-  const password = passwordFile === undefined ? '' : ` --owner-password-file ${shellQuote(passwordFile)}`
+  if (!isReusable(keyFile)) return `--owner ${getAddress(address)}`
+  const password = isReusable(passwordFile) ? ` --owner-password-file ${shellQuote(passwordFile)}` : ''
   return `--owner-key-file ${shellQuote(keyFile)}${password}`
 }
 
