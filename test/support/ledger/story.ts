@@ -208,7 +208,7 @@ export class Story {
   /** Winds the network down. Each actor reverses the requests that it owns, and redeems. */
   async end(): Promise<void> {
     const chain = this.#chain
-    const [alice] = this.actors
+    const [alice, bob] = this.actors
 
     // The reserve is still being released at the wind-down, so the three requests gain while they wait.
     await this.#earn(20n * ETH + takePart(ETH))
@@ -226,12 +226,16 @@ export class Story {
       this.#note(owner, { type: 'withdrawal reversed', stakeChange: amount, exitFee: -this.#getFee(amount), ...mined })
     }
 
+    // The producer's pay went to one owner, and its bond goes to another.
+    await chain.producers.connect(alice).proposeOwner(at(this.producerIds, 0), bob)
+    await chain.producers.connect(bob).acceptOwner(at(this.producerIds, 0))
+
     for (const id of this.producerIds) {
       const { shares } = await chain.producers.producer(id)
       const mined = await this.#send(chain.producers.withdrawBond(id))
       const bondChange = -(await this.#getValue(shares, mined.block))
       if (shares > 0n) this.#noteProducer(id, { type: 'bond withdrawal', bondChange, ...mined })
-      await this.#noteIncome(alice, 'bond withdrawal', mined)
+      await this.#noteIncome(bob, 'bond withdrawal', mined)
     }
 
     for (const actor of [...this.actors, alice]) {

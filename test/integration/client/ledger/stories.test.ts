@@ -153,10 +153,13 @@ function assertProducerEvents(rows: readonly ProducerRow[], events: ReturnType<S
   assert.deepEqual(actual, expected)
 }
 
-/** Returns times that fall on a block, just after one, or far from any. */
+/**
+ * Returns times that fall on a block, just after one, or far from any. One is the latest block's, so that a period has
+ * the waiting requests but must not show their losses.
+ */
 async function pickCuts(): Promise<readonly number[]> {
   const head = await provider.getBlockNumber()
-  const cuts = new Set<number>()
+  const cuts = new Set([await getTime(head)])
 
   while (cuts.size < CUTS) {
     const time = (await getTime(randomInt(firstBlock, head))) + at([0, 1, 5_000], randomInt(3))
