@@ -170,19 +170,23 @@ describe('the page of a network with pools', {
     await waitForRow('Pools', /^Pool.1 Validating .* 96\.\d+ – /)
   })
 
-  it('shows the rewards of any address, without a wallet', async () => {
-    await visit.page.getByRole('link', { name: 'Rewards' }).click()
+  it('shows the rewards of any address, without a wallet', async (t) => {
+    // On a public chain, a statement needs a recent block.
+    const { page, to, waitForText } = await visit.tab()
+    t.after(() => page.close())
+    await page.clock.install({ time: chain.ethereum.now * 1_000 })
+    await to('rewards')
 
-    const field = visit.page.getByLabel('Rewards of any address')
+    const field = page.getByLabel('Rewards of any address')
     await field.fill(chain.staker.address.slice(0, -1))
     await field.press('Enter')
-    await visit.waitForText('Enter a full address')
+    await waitForText('Enter a full address')
     await field.fill(chain.staker.address.toLowerCase())
     await field.press('Enter')
-    await visit.waitForText(`${shortenAddress(chain.staker.address)} has earned`)
+    await waitForText(`${shortenAddress(chain.staker.address)} has earned`)
     await field.fill(user.address)
     await field.press('Enter')
-    await visit.waitForText('This address has never staked here.')
+    await waitForText('This address has never staked here.')
   })
 
   it('shows what a producer needs, earns and risks, by the documents’ model', async () => {
@@ -281,7 +285,7 @@ describe('the page of a network with pools', {
   it('shows a producer its seats, and what its terms have paid', async () => {
     await visit.ensureConnected()
 
-    const { producers, payroll, clusters, stakingPool } = chain
+    const { producers, payroll, clusters, accounting } = chain
     const member = (await clusters.getMembers(1))[1] ?? 0n
     const { owner: earlierOwner } = await producers.producer(member)
     await producers.connect(await chain.as(earlierOwner)).proposeOwner(member, user.address)
@@ -297,7 +301,9 @@ describe('the page of a network with pools', {
     await seat.getByText('97.50%').waitFor()
 
     const { shares } = await payroll.claimablePay(member)
-    const earned = formatEther((shares * (await stakingPool.totalSupply())) / (await stakingPool.totalShares()))
+    const [proof] = (await accounting.queryFilter(accounting.filters.BalanceProofCompleted())).slice(-1)
+    const { totalAssets, totalShares } = proof?.args ?? assert.fail('no balance proof')
+    const earned = formatEther((shares * totalAssets) / totalShares)
     const pay = earned.slice(0, earned.indexOf('.') + 7)
     await seat.getByText(pay).waitFor()
     // Everybody sees the same on the pages of the pool and of the producer.

@@ -45,7 +45,7 @@ export function formatOutcome(
   const accept = `openpools change-owner --accept${producer.id === undefined ? '' : ` --producer ${producer.id}`}`
   const address = getAddress(step.newOwner)
   return [
-    `${prefix}${address} is ${hasSent ? 'proposed as the owner' : 'already the owner, or proposed as the owner,'} of ${names}.`,
+    `${prefix}${address} is ${producers.some(({ result }) => result === 'already done') ? 'already the owner, or proposed as the owner,' : 'proposed as the owner'} of ${names}.`,
     'A proposal takes effect only once the new owner accepts it, with its key file or from an external wallet:',
     `  ${accept} --owner-key-file FILE`,
     `  ${accept} --print --owner ${address}`,
