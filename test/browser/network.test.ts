@@ -359,6 +359,8 @@ describe('the page of a network with pools', {
     const before = await chain.stakingPool.sharesOf(user.address)
     await visit.to('cdt')
     await visit.button('Claim earnings').click()
+    // So little has been earned that the gas costs more.
+    await visit.button('Send it anyway').click()
     await visit.waitForText('Done. The earnings were added to your stake.')
     assert.ok((await chain.stakingPool.sharesOf(user.address)) > before)
 

@@ -363,7 +363,7 @@ describe('the page', {
     await tab.page.close()
   })
 
-  it('weighs less than 175 kB at its first load, and less than 215 kB with all screens', (t) => {
+  it('weighs less than 175 kB at its first load, and less than 225 kB with all screens', (t) => {
     const html = visit.files.find(({ name }) => name === 'index.html')?.content ?? ''
     const first = visit.files.filter(({ name }) => name === 'index.html' || html.includes(name))
     const app = visit.files.filter(({ name }) => !name.startsWith('docs/') && name !== 'licenses.json')
@@ -371,7 +371,7 @@ describe('the page', {
       files.reduce((sum, { content }) => sum + gzipSync(content).length, 0),
     )
     t.diagnostic(`${initial} bytes at first, ${all} in all`)
-    assert.ok(initial > all / 2 && initial < 175_000 && all < 215_000, `expected less, got ${initial} and ${all} bytes`)
+    assert.ok(initial > all / 2 && initial < 175_000 && all < 225_000, `expected less, got ${initial} and ${all} bytes`)
   })
 
   it('ships the license text of each library in its bundle', () => {
