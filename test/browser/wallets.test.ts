@@ -476,7 +476,7 @@ describe('the page with real wallets', {
     assert.equal(sumRewards(rows), whole - 3n * ETH)
     assert.deepEqual(rows.at(-1)?.stake, whole)
     // Unwrapping does not change the stake, so it has no row.
-    assert.equal(rows.filter(({ type }) => type !== 'reward').length, 1)
+    assert.equal(rows.filter(({ transaction }) => transaction !== '').length, 1)
 
     await tab.page.getByRole('link', { name: 'Withdraw' }).click()
     await tab.page.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
@@ -500,7 +500,8 @@ describe('the page with real wallets', {
         if (++calls % 20 === 1) return { code: -32_000, message: 'header not found' }
         if (calls % 20 === 11) return { code: -32_005, message: 'limit exceeded' }
 
-        const { fromBlock, toBlock } = Object(first)
+        // A request by a block's hash has no range.
+        const { fromBlock = 0, toBlock = 0 } = Object(first)
         if (method !== 'eth_getLogs' || toBlock - fromBlock < 5_000) return undefined
         refused++
         return { code: -32_005, message: 'block range is too wide' }
