@@ -25,7 +25,7 @@ export const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (()
   // These take an hour or more.
   lines: ({ isSmoke }) => listLineRuns(isSmoke ? { runs: 1, slots: SMOKE_SLOTS } : {}),
   blocks: ({ isSmoke }) => listBlockRuns(isSmoke ? 1 : undefined),
-  // Building the larger chain takes most of its 15 minutes.
+  // Building the larger chain takes most of its 18 minutes.
   history: ({ isSmoke }) =>
     (isSmoke ? [SMOKE_DAYS] : HISTORY_DAYS).map(
       (days) => async () => (await import('./history.ts')).benchHistory(days),

@@ -13,9 +13,9 @@ import { type BenchResult, type Figure, figure } from './support/figures.ts'
 const SAMPLES = 3
 const LIMITED_RANGE = 10_000
 const DAY = 86_400
-/** Makes a child process print its CPU time (ms) and its peak memory (MB) when it ends. */
+/** Makes a child process print its CPU time (ms) and its memory (MB) when it ends. Its `maxRSS` would be its parent's. */
 const PRINT_USAGE =
-  'data:text/javascript,process.on("exit",()=>{const u=process.resourceUsage();console.error((u.userCPUTime+u.systemCPUTime)/1e3,u.maxRSS/1024)})'
+  'data:text/javascript,process.on("exit",()=>{const u=process.resourceUsage();console.error((u.userCPUTime+u.systemCPUTime)/1e3,process.memoryUsage.rss()/2**20)})'
 
 /**
  * Serves the chain, and counts the requests. It remembers its answers, so that after a first run the figures are the
