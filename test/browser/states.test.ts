@@ -186,11 +186,15 @@ describe('what the screens say', {
   it('shows Claim below the banner when a request is paid on a phone', async (t) => {
     const tab = await openTab(t, await createHolder(t), { isPhone: true })
     const { page } = tab
+    // The browser's own bars take the rest of a small phone.
+    const height = 550
+    await page.setViewportSize({ width: 360, height })
     await chain.stakingPool.connect(chain.staker).deposit({ value: 2n * ETH })
     await tab.to('withdraw')
     await page.getByLabel('Amount').fill('0.5')
     await tab.button('Request 0.5 ETH').click()
     await tab.waitForText(/^Done\. /)
+    await page.locator('.request').waitFor()
     await page.evaluate('scrollTo(0, document.body.scrollHeight)')
 
     await chain.wait({ epochs: chain.parameters.minRequestAge + 1n })
@@ -200,7 +204,7 @@ describe('what the screens say', {
     const card = page.locator('.card.ready')
     await until('the whole card is in view, below the banner', async () => {
       const [box, banner] = await Promise.all([card.boundingBox(), page.locator('.transactions').boundingBox()])
-      return box !== null && banner !== null && box.y >= banner.y + banner.height && box.y + box.height <= 740
+      return box !== null && banner !== null && box.y >= banner.y + banner.height && box.y + box.height <= height
     })
   })
 })
