@@ -28,28 +28,47 @@ export const findTests = (...suites: readonly Suite[]): readonly string[] =>
   suites.flatMap((suite) => globSync(`test/${suite}/**/*.test.ts`).sort())
 
 /**
- * The searches, fuzz runs and very large cases of the quick suites. `npm test` leaves them to `test:all`. A suite's own
- * script and coverage still run them.
+ * The searches, fuzz runs, very large cases and full-cost key derivations of the quick suites. `npm test` leaves them to
+ * `test:all`. A suite's own script and coverage still run them.
  */
 export const SLOW_FILES: readonly string[] = [
   'test/contracts/attacks/clusters.test.ts',
   'test/contracts/attacks/expected-penalty.test.ts',
+  'test/contracts/attacks/gas.test.ts',
+  'test/contracts/attacks/slashings.test.ts',
   'test/contracts/attacks/small-networks.test.ts',
   'test/contracts/batches.test.ts',
+  'test/contracts/Clock.test.ts',
   'test/contracts/fuzz.test.ts',
+  'test/contracts/gas.test.ts',
   'test/contracts/growth.test.ts',
+  'test/contracts/libraries/Multiproof.test.ts',
   'test/contracts/libraries/Permutation.test.ts',
   'test/contracts/pools/Draws.fuzz.test.ts',
   'test/contracts/pools/strategies.test.ts',
+  'test/contracts/rescue.test.ts',
   'test/contracts/staking/pay-by-operators.test.ts',
   'test/contracts/testnet.test.ts',
   'test/contracts/upkeep.test.ts',
   'test/simulation/adversary/blocks.test.ts',
   'test/simulation/chain-split.test.ts',
+  'test/simulation/hostile/duties.test.ts',
   'test/simulation/lines/lines.test.ts',
   'test/simulation/pay/pay.test.ts',
   'test/simulation/protocols.test.ts',
   'test/simulation/rotation/mainnet.test.ts',
+  'test/simulation/shorter-slots.test.ts',
+  'test/unit/cli/producer/key-costs.test.ts',
+  'test/unit/cli/producer/peer-key.test.ts',
+  'test/unit/cli/producer/signing-records.test.ts',
+  'test/unit/ethereum/beacon/api/response-size.test.ts',
+  'test/unit/ethereum/beacon/unreadable.test.ts',
+  'test/unit/ethereum/keys/wallet.test.ts',
+  'test/unit/operator/adapters/p2p/idle-work.test.ts',
+  'test/unit/operator/signer/keys/keystore.test.ts',
+  'test/unit/operator/signer/power-cuts.test.ts',
+  'test/unit/upkeep/proofs/load-state.test.ts',
+  'test/unit/upkeep/proofs/prover.test.ts',
 ]
 
 /** Returns the files of a suite that belong to one of these tiers. */
