@@ -24,10 +24,15 @@ describe('ports of a local chain', () => {
     assert.equal(new Set(ports.flat()).size, 500)
   })
 
-  it('reserveFreePorts stays above 10080, the highest port that fetch refuses, even with the lowest draw', async (t) => {
-    t.mock.method(crypto, 'randomInt', () => 0, { times: 1 })
+  it('reserveFreePorts stays above 10080, the highest port that fetch refuses, even with the lowest draws', async (t) => {
+    // The draws rise, because the lowest port may be taken.
+    let draw = 0
+    const { mock } = t.mock.method(crypto, 'randomInt', () => draw++)
     syncBuiltinESMExports()
-    t.after(syncBuiltinESMExports)
+    t.after(() => {
+      mock.restore()
+      syncBuiltinESMExports()
+    })
 
     const [port = 0] = await reserveFreePorts({ host, count: 1 })
 
