@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import type { JsonRpcProvider } from 'ethers'
 import { getInterface } from '#client/contracts.ts'
 import { readDeployment } from '#client/deployment.ts'
@@ -13,29 +13,26 @@ import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
 const to = toAddress(`0x${'ab'.repeat(20)}`)
 const UNKNOWN = getInterface('producers').encodeErrorResult('UnknownProducer', [9])
 
-describe('isRevert and formatError', () => {
-  let refusal: RpcRefusal
+/** Connects to a new execution client that refuses every call. */
+async function connectRefusingClient(t: TestContext, refusal: RpcRefusal): Promise<JsonRpcProvider> {
   const client = rpcServer({ eth_chainId: () => '0x1', eth_call: () => refusal })
-  let provider: JsonRpcProvider
+  await client.start()
+  t.after(() => client.stop())
 
-  const refused = async (by: RpcRefusal): Promise<unknown> => {
-    refusal = by
-    return provider.call({ to }).then(
-      () => assert.fail('it was answered'),
-      (error: unknown) => error,
-    )
-  }
+  const provider = await connectProvider(client.url)
+  t.after(() => provider.destroy())
+  return provider
+}
 
-  before(async () => {
-    await client.start()
-    provider = await connectProvider(client.url)
-  })
-  after(() => {
-    provider.destroy()
-    return client.stop()
-  })
+const catchCallError = (provider: JsonRpcProvider): Promise<unknown> =>
+  provider.call({ to }).then(
+    () => assert.fail('it was answered'),
+    (error: unknown) => error,
+  )
 
-  it('recognize a revert in each client’s format', async () => {
+// The provider retries a client's own failure for three seconds, so the cases wait together.
+describe('isRevert and formatError', { concurrency: true }, () => {
+  it('recognize a revert in each client’s format', async (t) => {
     const reverts: readonly (readonly [refusal: RpcRefusal, message: string])[] = [
       [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'There is no producer 9.'],
       [new RpcRefusal(3, 'execution failed'), 'the contract reverted without a reason'],
@@ -44,26 +41,30 @@ describe('isRevert and formatError', () => {
     ]
 
     for (const [by, message] of reverts) {
-      const error = await refused(by)
+      const error = await catchCallError(await connectRefusingClient(t, by))
       assert.equal(isRevert(error), true)
       assert.deepEqual(formatError(error), message)
     }
   })
 
-  it('do not take a client’s own failure for a revert, and pass its message on', async () => {
-    for (const [code, message] of [
-      [-32000, 'execution aborted (timeout = 5s)'],
-      [-32005, 'daily request count exceeded'],
-      [-32000, 'missing trie node 12ab (path )'],
-    ] as const) {
-      const error = await refused(new RpcRefusal(code, message))
+  for (const [code, message] of [
+    [-32000, 'execution aborted (timeout = 5s)'],
+    [-32005, 'daily request count exceeded'],
+    [-32000, 'missing trie node 12ab (path )'],
+  ] as const) {
+    it(`do not take "${message}" for a revert, and pass it on`, async (t) => {
+      const provider = await connectRefusingClient(t, new RpcRefusal(code, message))
+      const call = async (): Promise<Hex> => (await provider.call({ to })) as Hex
+
+      const [error] = await Promise.all([
+        catchCallError(provider),
+        assert.rejects(readDeployment(call, to), { code: 'REFUSED' }),
+      ])
+
       assert.equal(isRevert(error), false)
       assert.equal(formatError(error), `the execution client refused: ${message}`)
-
-      const call = async (): Promise<Hex> => (await provider.call({ to })) as Hex
-      await assert.rejects(readDeployment(call, to), { code: 'REFUSED' })
-    }
-  })
+    })
+  }
 
   it('print only the first line of any other error', () => {
     assert.equal(formatError(new Error('first\nsecond')), 'first')
