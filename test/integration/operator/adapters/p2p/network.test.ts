@@ -164,12 +164,12 @@ describe('startNetwork', () => {
     assert.equal(node.status()[0]?.bannedUntil, 0)
   })
 
-  it('throws with the address and the reason if it cannot listen', async () => {
+  it('names the address, the reason and the flag if it cannot listen', async () => {
     const first = await start(1)
     const usedAddress = String(first.addresses()[0]).replace(/\/p2p\/.*/, '')
     await assert.rejects(start(2, usedAddress), {
       code: 'CANNOT_LISTEN',
-      message: `cannot listen for other operators on ${usedAddress}: the port is already in use`,
+      message: `cannot listen for other operators on ${usedAddress}: the port is already in use; choose a different --listen`,
     })
     await assert.rejects(start(2, '/ip4/203.0.113.7/tcp/9000'), {
       code: 'CANNOT_LISTEN',
