@@ -183,11 +183,40 @@ describe('with a real beacon node and operator,', () => {
   }
 
   before(async () => {
-    await cluster.start({ producers: [4], pools: 0 })
+    await cluster.start({ producers: [2, 2], pools: 0 })
     await cluster.eventually(async () => (await cluster.readStatus(getOperator()))?.producers.at(0)?.bond ?? undefined)
     assert.equal((await run('stake', '1')).status, 0)
   })
   after(() => cluster.stop())
+
+  it('status warns once the operator reports a new owner of the bond', async () => {
+    // The other cases use the first operator, and need its owner.
+    const operator = at(cluster.parts.operators, 1)
+    const { owner, producerId } = operator
+    const thief = getOperator().owner
+    const runStatus = () =>
+      openpools(['status', '--json'], { OPENPOOLS_DATA_DIR: operator.dataDir, OPENPOOLS_OWNER: owner.address })
+    const waitForOwner = ({ address }: typeof owner) =>
+      cluster.eventually(async () => {
+        const reported = (await cluster.readStatus(operator))?.producers.at(0)?.owner
+        return reported === address.toLowerCase() || undefined
+      })
+    await waitForOwner(owner)
+    const before = await runStatus()
+
+    const getFlags = ({ keyFile, passwordFile }: typeof owner) => [
+      ...['--data-dir', operator.dataDir, '--producer', String(producerId)],
+      ...['--owner-key-file', keyFile, '--owner-password-file', passwordFile],
+    ]
+    assertDeclared('change-owner', await run('change-owner', thief.address, getFlags(owner)))
+    assertDeclared('change-owner', await run('change-owner', '--accept', getFlags(thief)))
+    await waitForOwner(thief)
+    const after = await runStatus()
+
+    assert.equal(before.stderr, '')
+    assertDeclared('status', after)
+    assert.match(after.stderr, new RegExp(`${owner.address} does not own producer ${producerId}\\b.*stolen`, 'is'))
+  })
 
   for (const [name, args] of Object.entries(LIVE_CASES)) {
     it(name, async (t) => {
