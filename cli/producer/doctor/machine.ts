@@ -50,7 +50,7 @@ export function checkMemory(): Line {
   return free < MIN_MEMORY_BYTES
     ? {
         ...finding,
-        advice: 'free up or add memory, unless the operator is already running. After Hegotá, it may need 1.9 GB',
+        advice: 'free up or add memory, unless the operator is already running. After Heze, it may need 1.9 GB',
       }
     : finding
 }

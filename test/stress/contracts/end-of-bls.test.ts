@@ -1,9 +1,7 @@
 // A fork that replaces BLS signatures ends every deployment, because the contracts cannot register another key for a
-// pool. These tests imitate what the drafts of November 2026 leave open. We have not compared them with the fork's
-// later specification (docs/network.md).
+// pool. As in Izar's draft, the fork exits all validators, and their records can no longer be proven.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { formatEther } from 'ethers'
 import type { BlsRemoval } from '#test/support/ethereum/beacon-chain.ts'
 import { assertNear, ETH } from '#test/support/network/checks.ts'
 import {
@@ -16,38 +14,8 @@ import {
 } from '#test/support/network/departure.ts'
 import type { Network } from '#test/support/network/network.ts'
 
-/** The draft of November 2026 releases the ETH of the exited validators after this many epochs, 73 days. */
-const delay = 16_384
-const RECORDS = ['validators', 'finalizedCheckpoint']
-
-type Draft = {
-  readonly removal: BlsRemoval
-  /** Whether an eleventh pool is in the entry queue at the fork. */
-  readonly isQueued?: true
-  /** Whether balance proofs stop, so that only a wind-down gets the ETH out. */
-  readonly windsDown?: true
-  /** Pools whose records show an exit that the contracts never asked for. Their members pay `poolPenalty`. */
-  readonly penalizedPools?: bigint
-}
-
-const DRAFTS: Readonly<Record<string, Draft>> = {
-  'validator records can no longer be proven': { removal: { delay, reshaped: RECORDS } },
-  'validator records can no longer be proven, and a pool is in the entry queue': {
-    removal: { delay, reshaped: RECORDS },
-    isQueued: true,
-    windsDown: true,
-  },
-  'validator records are frozen, and a pool is in the entry queue': {
-    removal: { delay, frozen: 'records' },
-    isQueued: true,
-    penalizedPools: 1n,
-  },
-  'validator records show the exits': { removal: { delay }, penalizedPools: 10n },
-  'neither records nor balances can be proven': {
-    removal: { delay, reshaped: [...RECORDS, 'balances'] },
-    windsDown: true,
-  },
-}
+/** Izar's draft releases the ETH of the exited validators after 2,048 epochs, or 9 days. */
+const REMOVAL: BlsRemoval = { delay: 2_048, reshaped: ['validators', 'finalizedCheckpoint'] }
 
 /** Leaves an eleventh pool in the entry queue. */
 async function queuePool(net: Network): Promise<void> {
@@ -66,20 +34,21 @@ async function runFork(net: Network, removal: BlsRemoval, keeper: 'upkeep' | 're
 const sumLosses = (departures: Readonly<Record<string, Departure>>): bigint =>
   Object.values(departures).reduce((sum, { had, got }) => sum + had - got, 0n)
 
-for (const [draft, { removal, isQueued, windsDown = false, penalizedPools = 0n }] of Object.entries(DRAFTS)) {
-  describe(`A fork after which ${draft}, with mainnet.json`, () => {
+for (const isQueued of [false, true]) {
+  describe(`The end of BLS with ${isQueued ? 'a' : 'no'} pool in the entry queue, with mainnet.json`, () => {
     for (const keeper of ['upkeep', 'rescue'] as const) {
       it(`repays every staker and every producer, by the ${keeper}`, async (t) => {
         const net = await threeHolders()
         if (isQueued) await queuePool(net)
 
-        const departures = await runFork(net, removal, keeper)
+        const departures = await runFork(net, REMOVAL, keeper)
         t.diagnostic(describeDepartures(departures))
-        assert.equal(await net.stakingPool.isWoundDown(), windsDown)
+        // A queued pool needs its record, so balance proofs stop.
+        assert.equal(await net.stakingPool.isWoundDown(), isQueued)
 
         assertRepaid(departures.staker)
         assertRepaid(departures.thief)
-        assertRepaid(departures.producers, penalizedPools * net.parameters.clusterSize * net.parameters.poolPenalty)
+        assertRepaid(departures.producers)
       })
     }
   })
@@ -90,20 +59,8 @@ describe('The accepted risks of a fork that removes BLS, with mainnet.json', () 
     const net = await threeHolders()
     await queuePool(net)
 
-    const departures = await runFork(net, { delay, reshaped: RECORDS, dropsDeposits: true }, 'rescue', true)
+    const departures = await runFork(net, { ...REMOVAL, dropsDeposits: true }, 'rescue', true)
     t.diagnostic(describeDepartures(departures))
     assertNear(sumLosses(departures), net.parameters.maxPoolSize, 2n * ETH)
-  })
-
-  it('counts the ETH twice if the balances are frozen too, and pays the fee on that gain', async (t) => {
-    const net = await threeHolders()
-    const departures = await runFork(net, { delay, frozen: 'records and balances' }, 'rescue', true)
-    t.diagnostic(describeDepartures(departures))
-    for (const departure of Object.values(departures)) assertRepaid(departure)
-
-    // Everybody who asked in time was paid. The fee's shares have no ETH behind them, so a later holder would bear them.
-    const cash = await net.ethers.provider.getBalance(net.stakingPool)
-    t.diagnostic(`${formatEther(await net.stakingPool.totalSupply())} bETH remain for ${formatEther(cash)} ETH`)
-    assert.ok((await net.stakingPool.totalSupply()) > cash + 450n * ETH)
   })
 })

@@ -1,4 +1,5 @@
-// A fork exits all BLS validators and ignores new BLS deposits, while balances and draws can still be proven.
+// An unknown fork exits all BLS validators and ignores new BLS deposits, while balances and draws can still be proven.
+// Izar's draft refunds such deposits instead.
 // `end-of-bls.test.ts` lets all producers leave at the fork. Here they stay, as unattended operators do.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
