@@ -1,4 +1,4 @@
-import { describeForks, describeHealth, isWoundDown } from '#client/operator/answers.ts'
+import { describeForks, describeHealth, explainNoSeats } from '#client/operator/answers.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import type {
   CeremonySummary,
@@ -55,7 +55,8 @@ export function getProducerFacts(
   nowMs: number,
 ): Readonly<Record<string, string>> {
   const { producerId, checkedInAt, checkInObstacle, bondUnlocksAt } = producer
-  if (isWoundDown(summary)) return { 'New seats': 'none, because the network is wound down' }
+  const noSeats = explainNoSeats(summary)
+  if (noSeats !== undefined) return { 'New seats': noSeats }
 
   const own = summary.pools.filter((seat) => seat.producerId === producerId)
   return {

@@ -16,7 +16,7 @@ import {
 import { getSpan } from './attempts.ts'
 import { beginAttempt } from './pipeline.ts'
 import type { Session } from './session.ts'
-import type { Ceremony, CeremonyFailureCode, CeremonyPorts } from './types.ts'
+import { type Ceremony, type CeremonyFailureCode, type CeremonyPorts, isRotationAfterIzar } from './types.ts'
 
 type OpenSession = { readonly key: string; readonly session: Session; readonly producers: ReadonlySet<ProducerId> }
 
@@ -50,9 +50,10 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
   const getPoolAtHead = (poolId: PoolId): Pool | undefined => chain.view().head.pools.get(poolId)
   const hasResult = ({ poolId, drawId }: AttemptId): boolean =>
     getPoolAtHead(poolId)?.terms.some((term) => term.drawId === drawId) ?? false
-  /** Returns whether the pool has expired or was asked to exit, at the head. A reorg may undo that. */
-  const isGivenUp = (attempt: AttemptId): boolean =>
-    getPoolAtHead(attempt.poolId)?.clusterStage === 'retired' && !hasResult(attempt)
+  /** Returns whether the pool has expired or was asked to exit, at the head, or has exited at Izar. A reorg may undo that. */
+  const isGivenUp = (ceremony: Ceremony): boolean =>
+    (getPoolAtHead(ceremony.context.poolId)?.clusterStage === 'retired' || isRotationAfterIzar(ports, ceremony)) &&
+    !hasResult(ceremony.context)
   /** Returns when a new pool can no longer deposit, and so has no use for a key. A rotation does not expire. */
   const getExpiryTime = ({ context, deadline }: Ceremony): Milliseconds | undefined =>
     context.current === undefined ? getEpochStartTime(spec, deadline + 1) : undefined
@@ -65,7 +66,7 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
       if (ceremony === undefined || signal.aborted) continue
 
       const key = getAttemptKey(ceremony.context)
-      if (busy.has(key) || sessions.has(pool.id) || isGivenUp(ceremony.context)) continue
+      if (busy.has(key) || sessions.has(pool.id) || isGivenUp(ceremony)) continue
       if (clock.now() >= (getExpiryTime(ceremony) ?? Infinity)) continue
       // Skip an attempt that had begun when the signer's records were restored from a backup. This node may have signed
       // messages in that attempt which the backup lacks, and signing different ones now would be equivocation.
@@ -95,7 +96,7 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
     const onChainChange = (): void => {
       if (hasResult(context) && !isResultReported) observer.onEnded(context, { registered: true })
       isResultReported = hasResult(context)
-      if (isOver(context) || isGivenUp(context)) attemptEnd.abort()
+      if (isOver(context) || isGivenUp(ceremony)) attemptEnd.abort()
     }
 
     const unsubscribes = [chain.onChange(onChainChange)]
@@ -115,7 +116,7 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
       const end = (code: CeremonyFailureCode, reason: string) =>
         observer.onEnded(context, { registered: false, code, reason })
       if (hasFailed) end('OWN_ERROR', getErrorMessage(failure))
-      else if (isGivenUp(context)) end('GIVEN_UP', 'the pool has expired, or was asked to exit')
+      else if (isGivenUp(ceremony)) end('GIVEN_UP', 'the pool has expired, or is exiting')
       else end('TIMED_OUT', progress.describeFailure())
     }
 

@@ -68,7 +68,7 @@ export type CeremonyProgress = {
 /**
  * Says why an attempt has no result.
  * - TIMED_OUT: its time has run out; the reason lists the faults, and what it was waiting for
- * - GIVEN_UP: the pool has expired, or was asked to exit
+ * - GIVEN_UP: the pool has expired, was asked to exit, or has exited at Izar
  * - OWN_ERROR: a stage has failed on this node
  */
 export type CeremonyFailureCode = 'TIMED_OUT' | 'GIVEN_UP' | 'OWN_ERROR'
@@ -117,6 +117,8 @@ export type CeremonyPorts = {
   readonly store: Store
   /** The slot in which this node's slashing protection records were restored from a backup. Undefined if they never were. */
   readonly restoredIn: Slot | undefined
+  /** Returns whether the first beacon node says that Izar has begun. */
+  readonly hasIzarBegun: () => boolean
   readonly observer: CeremonyObserver
   readonly log: Log
 }
@@ -124,3 +126,10 @@ export type CeremonyPorts = {
 /** Returns a map key for a ceremony. It is the same for all its attempts. */
 export const getCeremonyKey = ({ poolId, drawId }: { readonly poolId: PoolId; readonly drawId: number }): string =>
   `${poolId}/${drawId}`
+
+/**
+ * Returns whether a ceremony is a rotation that nobody may sign or send any more. After Izar, `endTerm` would take the
+ * validator's swept balance for a loss, and fine each member of the outgoing cluster.
+ */
+export const isRotationAfterIzar = ({ hasIzarBegun }: CeremonyPorts, { context }: Ceremony): boolean =>
+  context.current !== undefined && hasIzarBegun()

@@ -145,6 +145,17 @@ describe('The shipped upkeep', function () {
     assert.deepEqual(await upkeep.settle(), ['requestPool'])
   })
 
+  it('requests no draw after Izar', async () => {
+    let isAfterIzar = true
+    await net.advance({ days: 57 })
+    await net.checkIn()
+    upkeep = await createUpkeep(net, { hasIzarBegun: () => isAfterIzar })
+    assert.deepEqual(omitRoutine(await later({ epochs: 1 })), [])
+
+    isAfterIzar = false
+    assert.deepEqual(omitRoutine(await later({ epochs: 1 })), Array(4).fill('requestDraw'))
+  })
+
   it('requests no draw before producers are back after an outage', async () => {
     await net.advance({ days: 57 }, { proofs: false })
     await net.wait({ days: 28 })

@@ -103,6 +103,29 @@ describe('rotations under simulation', () => {
     assert.ok(pledgeEpoch < 9)
   })
 
+  // The draw is in epoch 3.
+  for (const [when, izarEpoch, change, expected] of [
+    ['is only scheduled', 100, {}, { completed: 1, isPledged: true }],
+    ['begins before the draw', 2, {}, { completed: 0, isPledged: false }],
+    ['begins before the result is signed', 8, { unsignedEpochs: 7 }, { completed: 0, isPledged: false }],
+    ['begins before the signed result is sent', 9, { sendsFrom: 10 }, { completed: 0, isPledged: true }],
+  ] as const) {
+    it(`complete ${expected.completed} of 1 if Izar ${when}`, async () => {
+      const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
+      const script: RotationPlan['script'] = (chain) => {
+        chain.izarEpoch = izarEpoch
+      }
+
+      const { violations, completed, pledgeEpoch } = await runRotations({
+        seed: 2,
+        change: { ...QUIET, ...change, clusters, script, epochs: 30 },
+      })
+
+      assert.deepEqual(violations, [])
+      assert.deepEqual({ completed, isPledged: Number.isFinite(pledgeEpoch) }, expected)
+    })
+  }
+
   it('A33 complete if a member copies a join key, joins three times, or encodes one dealing in two ways', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8), cluster(3, 4, 5, 6)]
 

@@ -26,7 +26,7 @@ export function formatGasWarning(workingIds: readonly number[]): readonly string
 
   const state = workingIds.length === 1 ? 'is still active or has a seat' : 'are still active or have seats'
   return [
-    `Warning: ${formatIds('producer', workingIds)} ${state}. Without ETH, the operator cannot check in or send any other transaction. Omit --include-eth to keep its gas.`,
+    `Warning: ${formatIds('producer', workingIds)} ${state}. Without ETH, the operator cannot check in or send any other transaction. Unless "openpools status" has told you to stop it, omit --include-eth to keep its gas.`,
   ]
 }
 

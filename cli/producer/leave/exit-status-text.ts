@@ -1,4 +1,4 @@
-import { KEEP_RUNNING_ADVICE } from '#client/operator/answers.ts'
+import { ASK_STATUS_ADVICE } from '#client/operator/answers.ts'
 import { formatEth } from '#common/amounts.ts'
 import { formatTime } from '#common/text.ts'
 import type { ExitStatus } from './leave.ts'
@@ -7,7 +7,7 @@ import type { ExitStatus } from './leave.ts'
 const REASONS: Readonly<Record<string, (exitStatus: ExitStatus) => string>> = {
   HasNotLeft: ({ bondUnlocksAt }) =>
     `It has not asked to leave. If it leaves now, its bond unlocks on ${formatTime(bondUnlocksAt)}.`,
-  BondLocked: ({ bondUnlocksAt }) => `Its bond unlocks on ${formatTime(bondUnlocksAt)}. ${KEEP_RUNNING_ADVICE}.`,
+  BondLocked: ({ bondUnlocksAt }) => `Its bond unlocks on ${formatTime(bondUnlocksAt)}. ${ASK_STATUS_ADVICE}.`,
   SlashingPauseActive: () =>
     'A slashing pause is active after a large slashing. No bond can be withdrawn until a balance proof ends it.',
 }
@@ -17,8 +17,8 @@ export function formatExitStatus(exitStatus: ExitStatus): readonly string[] {
   const { producerId, owner, status, bond, refusal } = exitStatus
   if (status === 'gone')
     return [
-      `Producer ${producerId} has left, and its owner ${owner} has the bond. ${KEEP_RUNNING_ADVICE}.`,
-      'Then stop it, and run "openpools collect --to ADDRESS --include-eth" to claim the last pay and empty the operator key. See "Leave" in docs/producers.md.',
+      `Producer ${producerId} has left, and its owner ${owner} has the bond. ${ASK_STATUS_ADVICE}.`,
+      'Then run "openpools collect --to ADDRESS --include-eth" to claim the last pay and empty the operator key. See "Leave" in docs/producers.md.',
     ]
   return [
     `Producer ${producerId} is ${status}. Its bond is ${formatEth(bond)}.`,

@@ -5,7 +5,7 @@ import {
   describeHealth,
   describePools,
   describeStop,
-  isWoundDown,
+  explainNoSeats,
   listProblems,
   toSentences,
 } from '#client/operator/answers.ts'
@@ -63,7 +63,8 @@ function formatHiddenFindings(hidden: readonly Finding[]): readonly string[] {
 
 /** Says whether the producers can get new seats. Of several producers it describes the first that cannot. */
 function formatDraws(status: OperatorStatus, now: number): readonly string[] {
-  if (isWoundDown(status)) return formatRow('New seats', 'none, because the network is wound down')
+  const noSeats = explainNoSeats(status)
+  if (noSeats !== undefined) return formatRow('New seats', noSeats)
 
   const { producers } = status
   const waiting = producers.filter(

@@ -1,4 +1,4 @@
-import { isWoundDown } from '#client/operator/answers.ts'
+import { hasEnded, isWoundDown } from '#client/operator/answers.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import type { DutyName } from '#client/operator/duty-names.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
@@ -170,15 +170,17 @@ export const describeBackupStatus = ({ backedUpAt }: OperatorStatus, now: number
  * that its operator is running). For a producer that has left, describes when its bond unlocks.
  */
 export function formatEligibility(
-  { producerId, bondUnlocksAt, isBondWithdrawn, drawable, checkInObstacle }: ProducerStatus,
+  { producerId, bond, bondUnlocksAt, isBondWithdrawn, drawable, checkInObstacle }: ProducerStatus,
   status: Pick<OperatorStatus, 'findings'>,
   now: number,
 ): string {
   if (isBondWithdrawn) return 'has left, and its owner has the bond'
+  if (isWoundDown(status) && bond?.held === '0') return 'has no bond left'
   if (isWoundDown(status))
     return `can withdraw its bond now: run "openpools leave --take-bond --producer ${producerId}"`
   if (bondUnlocksAt !== null)
     return `has left, and its bond unlocks on ${formatTime(bondUnlocksAt)}: then run "openpools leave --take-bond --producer ${producerId}"`
+  if (hasEnded(status)) return 'cannot be drawn after Izar'
 
   const checkInNote = checkInObstacle === null ? '' : `. No check-in: ${CHECK_IN_OBSTACLES[checkInObstacle]}`
   if (drawable === null || drawable.until <= now) return `cannot be drawn until it checks in${checkInNote}`

@@ -15,6 +15,7 @@ import { assertBalance } from '#ethereum/transactions/transact.ts'
  * - NO_ACCOUNT: the command needs an address or a key file
  * - NO_PRICE_HISTORY: nothing was staked, because the node did not return the price history that the warnings need
  * - LOCK_TOO_SMALL: the amount is below the minimum for locking CDT
+ * - NETWORK_ENDED: the beacon node says that Izar has begun, so only a wind-down returns the ETH
  * - NOT_WOUND_DOWN: the command is only for a network that has ended
  * - WIND_DOWN_TOO_EARLY: the contracts allow no wind-down yet
  * - NO_POOL_TO_EXIT: no live pool is left, or none from --first-pool on
@@ -29,6 +30,7 @@ export class StakerError extends OpenPoolsError<
   | 'NO_ACCOUNT'
   | 'NO_PRICE_HISTORY'
   | 'LOCK_TOO_SMALL'
+  | 'NETWORK_ENDED'
   | 'NOT_WOUND_DOWN'
   | 'WIND_DOWN_TOO_EARLY'
   | 'NO_POOL_TO_EXIT'

@@ -16,7 +16,7 @@ export const MAX_POOLS_PER_LANE = 64
  * block, so the pools are divided round-robin by id into groups, the lanes. Each lane is one task, at which operators
  * take turns independently of the other lanes.
  */
-export function createLaneTasks(lastPoolId: number): readonly Task[] {
+export function createLaneTasks(lastPoolId: number, { mayRotate = true } = {}): readonly Task[] {
   const lanes = Math.max(MIN_LANES, Math.ceil(lastPoolId / MAX_POOLS_PER_LANE))
   const usedLanes = Math.min(lanes, lastPoolId)
   // A lane can request one exit per turn. With many lanes that would raise the fee of EIP-7002, so groups of them
@@ -26,7 +26,10 @@ export function createLaneTasks(lastPoolId: number): readonly Task[] {
     id: `pools/${lane}`,
     needsBeaconState: true,
     run: (context) =>
-      maintainPools(context, listIds(lastPoolId, lane, lanes), context.epoch % groups === lane % groups),
+      maintainPools(context, listIds(lastPoolId, lane, lanes), {
+        mayRotate,
+        mayExit: context.epoch % groups === lane % groups,
+      }),
   }))
 }
 
@@ -34,13 +37,17 @@ export function createLaneTasks(lastPoolId: number): readonly Task[] {
  * Runs all steps concurrently, so that one that fails or is held back does not block the others.
  * @throws The error of a step, only after all have settled.
  */
-async function maintainPools(taskContext: TaskContext, ids: readonly PoolId[], mayExit: boolean): Promise<void> {
+async function maintainPools(
+  taskContext: TaskContext,
+  ids: readonly PoolId[],
+  { mayRotate, mayExit }: { readonly mayRotate: boolean; readonly mayExit: boolean },
+): Promise<void> {
   const context = { ...taskContext, pools: await taskContext.networkReader.getPools(ids) }
   const steps = [
     reportChanges(context),
     confirmWithdrawals(withDeadlineUrgency(context)),
     expirePools(withDeadlineUrgency(context)),
-    requestDraw(context),
+    ...(mayRotate ? [requestDraw(context)] : []),
     ...(mayExit ? [exitPools(context)] : []),
     returnPay(context),
   ]

@@ -1,7 +1,8 @@
 import type { Log } from '#common/log.ts'
 import { type ForkTimes, readForkTimes } from '#ethereum/execution/fork-times.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
-import { allowsDeposits, getKnownForks, type UnknownFork } from '#ethereum/spec/forks.ts'
+import { allowsDeposits, getKnownForks, hasIzarBegun, type UnknownFork } from '#ethereum/spec/forks.ts'
+import { getEpochAt } from '#ethereum/spec/slots.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { redactUrl } from '#rpc/url.ts'
 import { pollEachMinute } from '../poll.ts'
@@ -23,6 +24,8 @@ type WatchedForks = {
   readonly unknownFork: () => UnknownFork | undefined
   /** Applies `allowsDeposits` to all schedules. False until the first poll has ended, or if none is of this chain. */
   readonly mayDeposit: () => boolean
+  /** Goes by the first beacon node alone, so that no fallback can invent the network's end, or hide it. */
+  readonly hasIzarBegun: () => boolean
   /** Returns the schedules of the beacon nodes that are on this chain. */
   readonly listSchedules: () => readonly NamedSchedule[]
   readonly getFirstSchedule: () => NamedSchedule | undefined
@@ -34,6 +37,7 @@ type WatchedForks = {
 export function watchForks({ urls, rpcUrls = [], spec, log }: WatchForksParameters, signal: AbortSignal): WatchedForks {
   const schedules = new NodeSchedules(urls, spec)
   const listSchedules = () => schedules.getOfOwnChain().filter((schedule) => schedule !== undefined)
+  const getFirstSchedule = () => schedules.getOfOwnChain()[0]
   const knownForks = getKnownForks(spec.depositChainId)
   const warnOfUnknownFork = createUnknownForkWarner(log)
   let mayDeposit = false
@@ -56,8 +60,9 @@ export function watchForks({ urls, rpcUrls = [], spec, log }: WatchForksParamete
   return {
     unknownFork: pollEachMinute({ what: 'the fork schedule', read, log }, signal),
     mayDeposit: () => mayDeposit,
+    hasIzarBegun: () => hasIzarBegun(getFirstSchedule()?.forks ?? {}, getEpochAt(spec, Date.now())),
     listSchedules,
-    getFirstSchedule: () => schedules.getOfOwnChain()[0],
+    getFirstSchedule,
     listOutdated: () =>
       listOutdatedNodes({ schedules: listSchedules(), clients: listClients(), spec, now: Date.now() }),
   }

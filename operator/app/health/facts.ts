@@ -66,6 +66,8 @@ export type Facts = {
   readonly backups: BackupStatus | undefined
   readonly gas: { readonly account: string; readonly balance: bigint } | undefined
   readonly unknownFork: UnknownFork | undefined
+  /** According to the first beacon node. */
+  readonly hasIzarBegun: boolean | undefined
   readonly outdatedNodes: readonly OutdatedNode[] | undefined
   readonly pools: PoolFacts
 }

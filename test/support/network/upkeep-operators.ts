@@ -119,6 +119,7 @@ export async function startOperators(
       getGasFunds: () => sender.readFunds(signal),
       maxExitFee: GWEI,
       mayDeposit: () => allowsDeposits([spec.values]),
+      hasIzarBegun: () => false,
       log,
       onSent,
     }

@@ -361,6 +361,7 @@ function createPorts(chain: ModelChain, operator: Operator, id: number, { getBas
       createGasFunds({ ...budget.getUsage(), balance: operator.wallet, baseFee: getBaseFee(), tip }),
     maxExitFee: 0n,
     mayDeposit: () => false,
+    hasIzarBegun: () => false,
     log: silentLog,
   }
 }

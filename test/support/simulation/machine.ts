@@ -77,6 +77,7 @@ export abstract class Machine {
       scheme,
       disputes: { raise: async (dispute) => void this.disputes.push(dispute) },
       store: this.#store,
+      hasIzarBegun: () => chain.epoch >= chain.izarEpoch,
       observer: this.#createObserver(isAlive),
       log: this.#createLog(),
     }

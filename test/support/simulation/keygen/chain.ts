@@ -102,6 +102,8 @@ const EVIDENCE = [
 export class CeremonyChain {
   readonly spec: typeof SPEC
   readonly completed: Completed[] = []
+  /** The epoch for which all beacon nodes have scheduled Izar. The contracts do not notice it. */
+  izarEpoch = Number.POSITIVE_INFINITY
   /** How often each member has tried to send. */
   readonly sendAttempts = new Map<ProducerId, number>()
   /** The errors by which the contract has refused calls. */
