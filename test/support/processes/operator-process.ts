@@ -93,9 +93,15 @@ export class OperatorProcess {
     args,
     httpPort,
     program,
-  }: { readonly args: readonly string[]; readonly httpPort: number; readonly program?: string }) {
+    env = {},
+  }: {
+    readonly args: readonly string[]
+    readonly httpPort: number
+    readonly program?: string
+    readonly env?: Readonly<Record<string, string>>
+  }) {
     this.#url = `http://127.0.0.1:${httpPort}`
-    this.#child = start(['run', ...args, '--http-port', String(httpPort)], {}, program)
+    this.#child = start(['run', ...args, '--http-port', String(httpPort)], env, program)
     this.#ended = once(this.#child, 'close').then(([status]) => status as number | null)
 
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
