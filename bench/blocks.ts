@@ -164,6 +164,7 @@ export const listBlockRuns = (blocks = BLOCKS_PER_ROW) => [
     (builds) => () => benchHonest(blocks, `after Gloas, built ${builds}`, { builds }),
   ),
   () => benchHonest(blocks, 'after Gloas, first leader down', { absent: 1 }),
+  () => benchHonest(blocks, 'after Gloas, a builder stalls the first leader', { stallMs: SLOT_MS }),
   () => benchHonest(blocks, 'before Gloas', { fork: 'fulu', hasBids: false }),
   benchSolo,
   ...Object.entries(KNOWN_BLOCK_ATTACKS).map(

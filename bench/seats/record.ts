@@ -85,8 +85,8 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
     },
     isDirect: () => true,
     hasOpenPort: () => true,
-    onMessage(_, handler) {
-      handlers.set(self, handler)
+    onMessage(channel, handler) {
+      if (channel === 'duty') handlers.set(self, handler)
       return noop
     },
   })

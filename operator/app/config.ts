@@ -34,6 +34,8 @@ export type OperatorConfig = GasLimits & {
   readonly rpcUrls: readonly string[]
   /** The Beacon API of nodes of the same chain, in the order of preference. */
   readonly beaconUrls: readonly string[]
+  /** The builders to ask for direct bids. Each has another host. */
+  readonly builderUrls: readonly string[]
   /** The registry contract of the deployment. */
   readonly registry: Address
   /** The id of a chain whose ETH is worthless. There, only the code of the deployment is verified. */

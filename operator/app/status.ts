@@ -3,6 +3,7 @@ import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot,
 import type { GasStatus } from '#contracts/ports.ts'
 import type { EndpointHealth } from '#ethereum/ports/health.ts'
 import type { UnknownFork } from '#ethereum/spec/forks.ts'
+import type { BuilderOutcome } from '#operator/duties/bids/direct-bids.ts'
 import type { CeremonyFailureCode, CeremonyProgress } from '../ceremonies/types.ts'
 import type { DepositProgress } from '../deposit/service.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
@@ -136,6 +137,9 @@ export interface OperatorStatus extends OperatorSummary {
     /** The last missed duties, the newest last. */
     readonly lastMissed: readonly (DutyRecord & { readonly producerId: ProducerId })[]
   }
+  readonly blocks: DutySummary['blocks']
+  /** The listed builders. `slot` is that of the last block that this operator led, or null before the first. */
+  readonly builders: readonly (Omit<BuilderOutcome, 'slot'> & { readonly slot: Slot | null })[]
   /**
    * Milliseconds of key generations and rotations until this node signed the result, the oldest
    * first.

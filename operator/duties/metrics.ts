@@ -20,6 +20,8 @@ export const DROP_REASONS = [
 ] as const
 export type DropReason = (typeof DROP_REASONS)[number]
 
+export const VALUE_SOURCES = ['bid', 'promise', 'claim'] as const
+
 /** A block that the cluster has signed, and that this node's beacon node has. Values are in wei. */
 export type ProposedBlock = {
   readonly poolId: PoolId
@@ -28,9 +30,10 @@ export type ProposedBlock = {
   /** What the block pays the pool. */
   readonly value: bigint
   /**
-   * `bid`: the protocol collects the value from a builder. `claim`: the leader has stated it, and it is not verified.
+   * `bid`: the protocol collects the value from a builder. `promise`: a builder has only promised it, or a part of it.
+   * `claim`: the leader has stated it, and it is not verified.
    */
-  readonly valueSource: 'bid' | 'claim'
+  readonly valueSource: (typeof VALUE_SOURCES)[number]
   /** What this node's own block would have paid. Undefined if its beacon node has built none. */
   readonly ownValue: bigint | undefined
 }

@@ -4,6 +4,7 @@ import { command } from '#cli/support/command.ts'
 import { yes } from '#cli/support/confirm.ts'
 import {
   beaconUrls,
+  builderUrls,
   dataDir,
   flag,
   httpPort,
@@ -39,6 +40,7 @@ export function initCommand(): Command {
     ],
     flags: [
       ...[dataDir(), passwordFile(), rpcUrls(), beaconUrls()].map((option) => option.makeOptionMandatory(false)),
+      builderUrls(),
       publishedRegistry(),
       testChain(),
       setting(

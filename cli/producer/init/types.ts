@@ -17,6 +17,7 @@ export type InitFlags = Answers & {
   readonly dataDir?: string
   readonly passwordFile?: string
   readonly httpPort: number
+  readonly builderUrl?: readonly string[]
   readonly count: number
   readonly recover?: true
   readonly phraseFile?: string

@@ -271,12 +271,38 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
     ),
     ...formatLines('ceremonies', ceremonies),
     ...formatSection('duties', ['', 'due', 'done', 'missed', 'on chain', 'not on chain'], counts),
+    ...formatBlocks(status),
     ...formatSection(
       missed.length < allMissed ? `last ${missed.length} of ${allMissed} missed` : 'missed',
       ['type', 'pool', 'producer', 'slot', 'on chain', 'reason', 'detail'],
       missed,
     ),
     ...formatMissedLegend({ counts: allMissed, lastMissed: duties.lastMissed }),
+  ]
+}
+
+const VALUE_SOURCES = {
+  bid: 'a builder’s bid, which Ethereum enforces',
+  promise: 'a builder’s promise, which nothing enforces',
+  claim: 'the leader’s claim for its own payload',
+}
+
+/** Shows the last blocks and the listed builders, if there are any. */
+function formatBlocks({ blocks = [], builders = [] }: OperatorStatus): readonly string[] {
+  const blockRows = blocks.map(({ poolId, slot, value, valueSource }) => [
+    String(poolId),
+    String(slot),
+    `${formatExactEth(BigInt(value))} ETH`,
+    VALUE_SOURCES[valueSource],
+  ])
+  const builderRows = builders.map(({ host, slot, problem }) => [
+    host,
+    orDash(slot),
+    slot === null ? 'waits for a block with your first turn' : problem === null ? 'asked' : `no request: ${problem}`,
+  ])
+  return [
+    ...(blocks.length === 0 ? [] : formatSection('last blocks', ['pool', 'slot', 'value', 'according to'], blockRows)),
+    ...(builders.length === 0 ? [] : formatSection('builders', ['host', 'last slot', ''], builderRows)),
   ]
 }
 

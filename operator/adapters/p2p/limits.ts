@@ -24,6 +24,7 @@ export type ChannelLimits = {
  * - pay: all members' reports about how many duties each of them has signed in time
  * - deposit: a partial signature
  * - fork: a fork's version and epoch
+ * - bids: the hosts of a producer's builders
  */
 export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
   duty: {
@@ -39,6 +40,7 @@ export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
   pay: { message: 8 * KIB, bytes: { burst: 512 * KIB, perSecond: 32 * KIB }, messages: { burst: 500, perSecond: 20 } },
   deposit: { message: 256, bytes: { burst: 128 * KIB, perSecond: 16 * KIB }, messages: { burst: 500, perSecond: 40 } },
   fork: { message: 16, bytes: { burst: 8 * KIB, perSecond: 128 }, messages: { burst: 256, perSecond: 4 } },
+  bids: { message: 3 * KIB, bytes: { burst: 128 * KIB, perSecond: 8 * KIB }, messages: { burst: 128, perSecond: 4 } },
 }
 
 /**
@@ -146,7 +148,7 @@ export const RELAY_LIMITS = {
   guaranteedPerCircuit: { bytes: { burst: 128 * KIB, perSecond: 16 * KIB }, pieces: { burst: 48, perSecond: 16 } },
   /**
    * Bytes that are buffered for slow receivers: in one circuit, for all cluster members, and for all other peers. An
-   * honest sender has no more in flight than the windows of four channels, and a few fork announcements.
+   * honest sender has no more in flight than the windows of four channels, and a few small messages.
    */
   waiting: { perCircuit: 5 * STREAM_WINDOW, forMembers: 16 * MIB, forOthers: 8 * MIB },
 }

@@ -1,11 +1,12 @@
 import { DUTY_NAMES, type DutyName } from '#client/operator/duty-names.ts'
 import type { ReasonCode } from '#client/operator/missed-duties.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
-import type { DutyMetrics } from '#operator/duties/metrics.ts'
+import type { DutyMetrics, ProposedBlock } from '#operator/duties/metrics.ts'
 import type { DutyType } from '#operator/duties/types.ts'
 import type { IncidentLog } from './incidents.ts'
 
 const MAX_DURATIONS = 1_000
+const MAX_BLOCKS = 10
 /** How many duties are remembered, so that each is counted once. Seats of one pool report a duty at about the same time. */
 export const MAX_COUNTED_DUTIES = 4_096
 
@@ -35,6 +36,8 @@ export type DutySummary = {
   readonly dutyMs: readonly number[]
   /** Duties that were decided after the first round, because a leader had failed. */
   readonly roundChanges: number
+  /** The latest published blocks, the newest last. Values are in wei. */
+  readonly blocks: readonly (Pick<ProposedBlock, 'poolId' | 'slot' | 'valueSource'> & { readonly value: string })[]
 }
 
 export type DutyStatistics = { readonly observe: DutyMetrics; summary(): DutySummary }
@@ -50,6 +53,7 @@ export function createDutyStatistics(incidents?: IncidentLog): DutyStatistics {
   const consensusMs: number[] = []
   const dutyMs: number[] = []
   let roundChanges = 0
+  let blocks: DutySummary['blocks'] = []
 
   /** Has a key for each event that was counted. */
   const counted = new BoundedMap<string, true>(MAX_COUNTED_DUTIES)
@@ -102,11 +106,14 @@ export function createDutyStatistics(incidents?: IncidentLog): DutyStatistics {
       decided(_type, round) {
         if (round > 1) roundChanges++
       },
-      proposed: () => {},
+      proposed({ poolId, slot, value, valueSource }) {
+        const others = blocks.filter((block) => block.slot !== slot)
+        blocks = [...others, { poolId, slot, value: String(value), valueSource }].slice(-MAX_BLOCKS)
+      },
       chainSplit: (epoch) => incidents?.chainSplit(epoch),
       doubleVoteSuspected: () => incidents?.doubleVoteSuspected(),
       messageDropped: () => {},
     },
-    summary: () => ({ counts, missedBecause, consensusMs, dutyMs, roundChanges }),
+    summary: () => ({ counts, missedBecause, consensusMs, dutyMs, roundChanges, blocks }),
   }
 }

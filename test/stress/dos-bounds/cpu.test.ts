@@ -8,6 +8,7 @@ import type { Flood } from './qbft.ts'
 // The cost meter counts ECDSA only in code that is loaded after it.
 const { privateKeyToAddress, signEcdsa, verifyEcdsa } = await import('#operator/protocol/messages/ecdsa.ts')
 const { root, settle } = await import('#test/support/operator/duties.ts')
+const { BIDS_FLOODS, openBidsLeader, openBidsMember } = await import('./bids.ts')
 const { ceremonyFloods, openCeremony, openRotation, rotationFloods } = await import('./ceremonies.ts')
 const { depositFloods, openDeposit } = await import('./deposit.ts')
 const { createForwardedCommits, dutyFloods, openDuties } = await import('./duties.ts')
@@ -66,6 +67,8 @@ const ROWS: readonly (readonly [string, Row])[] = [
   ...listRows('deposit', 'deposit', openDeposit, depositFloods()),
   ...listRows('pay', 'participation', openPay, payFloods()),
   ...listRows('fork', 'fork announcement', openForks, forkFloods()),
+  ['direct bids: request', { channel: 'bids', flood: BIDS_FLOODS.request, open: openBidsMember }],
+  ['direct bids: answer', { channel: 'bids', flood: BIDS_FLOODS.answer, open: openBidsLeader }],
 ]
 
 it('countWork counts the signatures that the operator makes or checks', (test) => {

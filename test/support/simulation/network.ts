@@ -88,12 +88,16 @@ export class SimNetwork {
   port(self: ProducerId, isAlive: () => boolean, reaches: (to: ProducerId) => boolean = () => true): Peers {
     return {
       self,
-      send: (to, _, bytes) => {
+      send: (to, channel, bytes) => {
+        if (channel === 'bids') throw new Error('a producer without builders has sent a message about bids')
         if (isAlive() && reaches(to)) this.send(self, to, bytes)
       },
       hasOpenPort: (producer) => this.#hasOpenPort(producer),
       isDirect: (to) => this.#hasOpenPort(self) || this.#hasOpenPort(to),
-      onMessage: (_, handler) => {
+      onMessage: (channel, handler) => {
+        // This network does not tell channels apart, and no simulated producer lists a builder.
+        if (channel === 'bids') return () => {}
+
         const guarded: Handler = (from, bytes) => {
           if (isAlive()) handler(from, bytes)
         }

@@ -88,6 +88,14 @@ function createBlock({ slot, index, roots: [parentRoot, stateRoot], signature }:
   }
 }
 
+const createBidRequest = (slot: Slot, host: string): Pair =>
+  pair(
+    { type: 'bid-request', slot, host },
+    ssz.gloas.BuilderRequestAuth,
+    { data: Buffer.from(host), slot },
+    params.DOMAIN_BUILDER_REQUEST_AUTH,
+  )
+
 /** The compiler asks for a line when a type is added. A line gives nothing in forks without its type. */
 const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName) => Pair | undefined } = {
   attestation: ({ data }) =>
@@ -192,6 +200,7 @@ const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName)
       params.DOMAIN_PROPOSER_PREFERENCES,
     )
   },
+  'bid-request': ({ slot }) => createBidRequest(slot, 'relay.example'),
   deposit: ({ publicKey, roots: [credentials], number: amount }) =>
     pair(
       { type: 'deposit', publicKey, withdrawalCredentials: credentials, amount: BigInt(amount) as Gwei },
@@ -225,6 +234,22 @@ describe('signing roots', () => {
       assert.ok(compared >= 20)
     })
   }
+
+  it('are those of Lodestar for a builder’s host of any length', () => {
+    for (let length = 1; length <= 253; length++) {
+      const { ours, type, value, domain } = createBidRequest(7 as Slot, 'a-1.'.repeat(64).slice(0, length))
+      const fullDomain = computeDomain(domain, hexToBytes(FORK.version), hexToBytes(FORK.genesisValidatorsRoot))
+
+      assert.equal(computeSigningRoot(ours, FORK), bytesToHex(lodestarSigningRoot(type, value, fullDomain)))
+    }
+  })
+
+  it('cannot be computed for a host that is no plain name', () => {
+    for (const host of ['', 'a'.repeat(254), 'Relay.example', 'a\n', '[::1]', 'a:1', 'é', ['a'], undefined])
+      assert.throws(() => computeSigningRoot({ type: 'bid-request', slot: 7, host } as never, FORK), {
+        code: 'NOT_A_MESSAGE',
+      })
+  })
 
   it('cannot be computed for another message type, or for a value that does not fit its field', () => {
     for (const type of ['exit', 'voluntary-exit', 'constructor', '__proto__', undefined]) {

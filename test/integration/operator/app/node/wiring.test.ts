@@ -52,6 +52,7 @@ it('startOperator requires --single-user on mainnet, and sets no watermark befor
     httpHost: '127.0.0.1',
     httpPort: 0,
     maxExitFee: 0n,
+    builderUrls: [],
     logLevel: 'info' as const,
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { SecretKey } from '@chainsafe/blst'
-import { toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
+import { toBlsSignature, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { sendJson } from '#test/support/adapters/http.ts'
@@ -149,7 +149,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
   const readBought = async (change: object = {}) =>
     readSummary(true, ssz.gloas.BeaconBlock.serialize(await createExternalBlock(change)))
 
-  it('produces a block with a builder’s bid, valued at the payment that the chain enforces', async () => {
+  it('produces a block with a builder’s bid, and tells the enforced payment from the promise', async () => {
     const message = await createExternalBlock()
     routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response, body) => {
       assert.deepEqual(JSON.parse(body), { min_bid: '0', builder_boost_factor: '100', builders: [] })
@@ -163,7 +163,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
 
     const block = await node.produceBlock(SLOT, SIGNATURE)
     assert.equal(block.blinded, true)
-    assert.equal(block.bid?.value, 2n * 10n ** 18n)
+    assert.deepEqual(block.bid, { value: 2n * 10n ** 18n, promise: 50n * 10n ** 18n })
     assert.equal(block.envelope, undefined)
     assert.equal(block.feeRecipient, `0x${'fd'.repeat(20)}`)
 
@@ -183,6 +183,90 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     ]) {
       await assert.rejects(readBought(change), { code: 'MALFORMED' })
     }
+  })
+
+  describe('with a listed builder', () => {
+    const url = 'https://user:a-long-secret@relay.example/'
+    const request = { url, slot: SLOT, signature: SIGNATURE }
+    const publicKey = toPublicKey(bytesToHex(BUILDER_KEY.toPublicKey().toBytes()))
+    const auth = {
+      message: { data: bytesToHex(Buffer.from('relay.example')), slot: String(SLOT) },
+      signature: SIGNATURE,
+    }
+    const entry = { url, auth, max_execution_payment: String(2n ** 64n - 1n) }
+    const [PRODUCE, PUBLISH] = [`POST /eth/v4/validator/blocks/${SLOT}`, 'POST /eth/v2/beacon/blocks']
+    const ANNOUNCE = 'POST /eth/v1/validator/builder_preferences'
+
+    /** Returns the block of a node that names a builder as the winner, and the request that it got. */
+    async function produce(winner: string) {
+      const data = ssz.gloas.BeaconBlock.toJson(await createExternalBlock())
+      let sent: unknown
+      routes.set(PRODUCE, (response, body) => {
+        sent = JSON.parse(body)
+        sendJson(response.setHeader('eth-builder-url', winner), {
+          version: 'gloas',
+          execution_payload_included: false,
+          data,
+        })
+      })
+      const block = await node.produceBlock(SLOT, SIGNATURE, undefined, [request])
+      return { block, sent }
+    }
+
+    it('has the node ask it, and names it when the block is published', async () => {
+      const { block, sent } = await produce(url)
+      let header: unknown
+      routes.set(PUBLISH, (response) => {
+        header = response.req.headers['eth-builder-url']
+        response.end()
+      })
+
+      await node.publishBlock(block, SIGNATURE)
+
+      const terms = { min_bid: '0', builder_boost_factor: '100' }
+      assert.deepEqual(sent, { ...terms, builders: [{ ...entry, ...terms, builder_pubkeys: [] }] })
+      assert.equal(header, url)
+    })
+
+    it('ignores a winner that is not listed', async () => {
+      assert.equal((await produce('https://other.example/')).block.builderUrl, undefined)
+    })
+
+    it('announces that any promise is accepted', async () => {
+      let sent: unknown
+      routes.set(ANNOUNCE, (response, body) => {
+        if (!body.startsWith('[')) return sendJson(response, { code: 415, message: 'JSON only' }, 415)
+        sent = JSON.parse(body)
+        response.end()
+      })
+
+      await node.announceBidRequest(request, publicKey, AbortSignal.timeout(60_000))
+
+      assert.deepEqual(sent, [{ ...entry, proposer_pubkey: publicKey }])
+    })
+
+    it('stays up while it waits for a silent builder', async () => {
+      routes.set(ANNOUNCE, () => {})
+
+      await assert.rejects(node.announceBidRequest(request, publicKey, AbortSignal.timeout(50)), {
+        name: 'TimeoutError',
+      })
+
+      assert.equal(node.health().state, 'up')
+    })
+
+    it('stays up, and hides the credentials, if it refuses each request with the URL', async () => {
+      const { block } = await produce(url)
+      for (const route of [ANNOUNCE, PRODUCE, PUBLISH])
+        routes.set(route, (response) => sendJson(response, { code: 500, message: `cannot reach ${url}` }, 500))
+      const hidden = ({ message }: Error) => /relay\.example/.test(message) && !/secret/.test(message)
+
+      await assert.rejects(node.announceBidRequest(request, publicKey, AbortSignal.timeout(60_000)), hidden)
+      await assert.rejects(node.produceBlock(SLOT, SIGNATURE, undefined, [request]), hidden)
+      await assert.rejects(node.publishBlock(block, SIGNATURE), hidden)
+
+      assert.equal(node.health().state, 'up')
+    })
   })
 
   it('reads the duties and the status for the payload committee, and publishes its attestation', async () => {

@@ -115,7 +115,7 @@ describe('a proposal of another member’s block', () => {
   })
 
   it('reports the value of the block’s bid instead of the leader’s claim, next to the value of its own block', async () => {
-    const blockWithBid = { ...LEADERS_BLOCK, bid: { value: ETH / 2n } }
+    const blockWithBid = { ...LEADERS_BLOCK, bid: { value: ETH / 2n, promise: 0n } }
     const { ownBuild, blocksInMetrics, findLogged } = await propose(blockWithBid, { hasBlock: true })
 
     ownBuild.resolve({ value: ETH / 4n })
@@ -130,6 +130,18 @@ describe('a proposal of another member’s block', () => {
       valueEth: '0.5',
       ownValueEth: '0.25',
     })
+  })
+
+  it('reports a bid with a promise as a promise, and names only its builder’s host', async () => {
+    const bid = { value: ETH / 2n, promise: ETH }
+    const block = { ...OWN_BLOCK, bid, builderUrl: 'https://user:password@relay.example/token' }
+    const { ownBuild, findLogged } = await propose(block)
+
+    ownBuild.resolve(block)
+    await settle()
+
+    const expected = { valueEth: '1.5', valueSource: 'promise', ownValueEth: '1.5', builder: 'relay.example' }
+    assert.partialDeepStrictEqual(findLogged('block proposed'), expected)
   })
 
   it('logs the leader’s 2 ETH as a claim if the block has no bid, even if this node could build no block', async () => {

@@ -338,6 +338,7 @@ const CASES: Readonly<Record<Channel, Cases<string>>> = {
   deposit: listDepositCases(),
   pay: listPayCases(),
   fork: { newest: 'it is never passed on, and only warns' },
+  bids: { request: 'it is never passed on', answer: 'it is never passed on, and its signatures are verified' },
 }
 
 /** Returns the fields whose change has an effect on a receiver. */
