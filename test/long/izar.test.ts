@@ -34,7 +34,8 @@ const GAS = parseEther('0.02')
 /** An operator declares only after it has followed the chain for 144 epochs, with no gap of more than two. */
 const GRACE_STEPS = 144 / 2
 /** Advice that nobody can follow after Izar, and promises that it breaks. */
-const UNTRUE = /newer release|is stuck|is down|Earliest payout|This term at most|can be drawn|\d+ signing|Keep the operator running until/
+const UNTRUE =
+  /newer release|is stuck|is down|Earliest payout|This term at most|can be drawn|\d+ signing|Keep the operator running until/
 
 const folder = memoryFolder('open-pools-izar-')
 const homes = join(folder, 'homes')
@@ -227,7 +228,7 @@ async function openPage(t: TestContext) {
     async read(screen: string, expected: string | RegExp): Promise<string> {
       await visit.to(screen)
       await visit.waitForText(expected)
-      const text = await visit.page.locator('main').innerText()
+      const text = (await visit.page.locator('main').textContent()) ?? ''
       if (process.env.SHOW_COMMANDS) console.log(`[page] #${screen}\n${text}`)
       return text
     },

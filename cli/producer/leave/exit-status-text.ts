@@ -6,8 +6,9 @@ import type { ExitStatus } from './leave.ts'
 /** Why the bond cannot be withdrawn yet, by the name of the contract's error. */
 const REASONS: Readonly<Record<string, (exitStatus: ExitStatus) => string>> = {
   HasNotLeft: ({ bondUnlocksAt }) =>
-    `It has not asked to leave. If it leaves now, its bond unlocks on ${formatTime(bondUnlocksAt)}.`,
-  BondLocked: ({ bondUnlocksAt }) => `Its bond unlocks on ${formatTime(bondUnlocksAt)}. ${ASK_STATUS_ADVICE}.`,
+    `It has not asked to leave. If it leaves now, its bond unlocks on ${formatTime(bondUnlocksAt)}. A wind-down would unlock it at once.`,
+  BondLocked: ({ bondUnlocksAt }) =>
+    `Its bond unlocks on ${formatTime(bondUnlocksAt)}, or at a wind-down. ${ASK_STATUS_ADVICE}.`,
   SlashingPauseActive: () =>
     'A slashing pause is active after a large slashing. No bond can be withdrawn until a balance proof ends it.',
 }

@@ -30,7 +30,7 @@ it('formatExitStatus shows when the bond unlocks, before and after leaving', () 
 it('formatExitStatus does not say that the operator can stop once the bond is withdrawn: others may need it', () => {
   assert.match(
     formatExitStatus({ ...LEAVING, status: 'gone' }).join(' '),
-    /running until "openpools status" shows no pool and answers "Safe to restart\?" with "Yes"/,
+    /only once "openpools status" tells you to, or shows no pool and answers "Safe to restart\?" with "Yes"/,
   )
 })
 
