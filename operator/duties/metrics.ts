@@ -27,6 +27,8 @@ export type ProposedBlock = {
   readonly poolId: PoolId
   readonly slot: Slot
   readonly builtBy: ProducerId | undefined
+  /** The host of the builder whose direct bid has won. Only the leader knows it. */
+  readonly builder?: string
   /** What the block pays the pool. */
   readonly value: bigint
   /**

@@ -27,8 +27,6 @@ x-openpools-environment: &environment
   OPENPOOLS_LISTEN: /ip4/0.0.0.0/tcp/8640
   OPENPOOLS_RPC_URL: ${EL_RPC_NODE:-http://execution:8545}
   OPENPOOLS_BEACON_URL: ${CL_NODE:-http://consensus:5052}
-  # Without a value, it is passed on only if .env sets it.
-  OPENPOOLS_BUILDER_URL:
   OPENPOOLS_BACKUP_DIR: /backup
   OPENPOOLS_LOG_FORMAT: text
   # Makes hints name the commands of Docker.

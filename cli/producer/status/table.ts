@@ -283,25 +283,28 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
 
 const VALUE_SOURCES = {
   bid: 'a builder’s bid, which Ethereum enforces',
-  promise: 'a builder’s promise, which nothing enforces',
+  promise: 'a builder’s bid with a promise, which nothing enforces',
   claim: 'the leader’s claim for its own payload',
 }
 
 /** Shows the last blocks and the listed builders, if there are any. */
 function formatBlocks({ blocks = [], builders = [] }: OperatorStatus): readonly string[] {
-  const blockRows = blocks.map(({ poolId, slot, value, valueSource }) => [
+  const blockRows = blocks.map(({ poolId, slot, value, valueSource, builder = '' }) => [
     String(poolId),
     String(slot),
     `${formatExactEth(BigInt(value))} ETH`,
     VALUE_SOURCES[valueSource],
+    builder,
   ])
   const builderRows = builders.map(({ host, slot, problem }) => [
     host,
     orDash(slot),
-    slot === null ? 'waits for a block with your first turn' : problem === null ? 'asked' : `no request: ${problem}`,
+    slot === null ? 'waits for a block with your first turn' : (problem ?? 'asked'),
   ])
   return [
-    ...(blocks.length === 0 ? [] : formatSection('last blocks', ['pool', 'slot', 'value', 'according to'], blockRows)),
+    ...(blocks.length === 0
+      ? []
+      : formatSection('last blocks', ['pool', 'slot', 'value', 'according to', 'builder'], blockRows)),
     ...(builders.length === 0 ? [] : formatSection('builders', ['host', 'last slot', ''], builderRows)),
   ]
 }

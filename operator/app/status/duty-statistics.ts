@@ -37,7 +37,9 @@ export type DutySummary = {
   /** Duties that were decided after the first round, because a leader had failed. */
   readonly roundChanges: number
   /** The latest published blocks, the newest last. Values are in wei. */
-  readonly blocks: readonly (Pick<ProposedBlock, 'poolId' | 'slot' | 'valueSource'> & { readonly value: string })[]
+  readonly blocks: readonly (Pick<ProposedBlock, 'poolId' | 'slot' | 'valueSource' | 'builder'> & {
+    readonly value: string
+  })[]
 }
 
 export type DutyStatistics = { readonly observe: DutyMetrics; summary(): DutySummary }
@@ -106,9 +108,11 @@ export function createDutyStatistics(incidents?: IncidentLog): DutyStatistics {
       decided(_type, round) {
         if (round > 1) roundChanges++
       },
-      proposed({ poolId, slot, value, valueSource }) {
-        const others = blocks.filter((block) => block.slot !== slot)
-        blocks = [...others, { poolId, slot, value: String(value), valueSource }].slice(-MAX_BLOCKS)
+      proposed({ poolId, slot, value, valueSource, builder }) {
+        // Each seat in the pool reports the block, and only the leader's names the builder.
+        const known = blocks.find((block) => block.slot === slot)
+        const block = { ...known, poolId, slot, value: String(value), valueSource, ...(builder && { builder }) }
+        blocks = [...blocks.filter((other) => other !== known), block].slice(-MAX_BLOCKS)
       },
       chainSplit: (epoch) => incidents?.chainSplit(epoch),
       doubleVoteSuspected: () => incidents?.doubleVoteSuspected(),

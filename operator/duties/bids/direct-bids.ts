@@ -4,6 +4,7 @@
 import { getErrorMessage } from '#common/errors.ts'
 import type { MemberIndex, Milliseconds, PartialSignature, ProducerId, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { logBug } from '#ethereum/background.ts'
 import type { BeaconNode, BidRequest } from '#ethereum/ports/beacon.ts'
 import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
 import type { Peers } from '#operator/ports/peers.ts'
@@ -122,32 +123,30 @@ export class DirectBids {
   announceAgain(): void {
     if (this.#collections.size === 0) return
 
-    for (const collection of this.#ports
-      .listUpcoming()
-      .flatMap((block) => this.#collections.get(getBlockId(block)) ?? []))
-      for (const [host, request] of collection.requests) void this.#announce(collection, host, request)
+    for (const block of this.#ports.listUpcoming()) {
+      const collection = this.#collections.get(getBlockId(block))
+      if (collection === undefined) continue
+      for (const [host, request] of collection.requests) this.#announce(collection, host, request)
+    }
   }
 
-  /** Returns the requests that are complete when a block is built, and warns of each listed builder that lacks one. */
+  /**
+   * Returns the requests that are complete when a block is first built, and warns of each builder that was not reached.
+   * A repeated build gets none, because a builder may have spoiled the first.
+   */
   takeRequests(block: Block): readonly BidRequest[] {
     const { pool, slot } = block
     const { beacon, log } = this.#ports
-    if (this.#urls.size === 0 || !isLedBy(block, pool.self) || !beacon.hasSeparatePayloads(slot)) return []
+    if (this.#urls.size === 0 || this.#outcomes[0]?.slot === slot) return []
+    if (!isLedBy(block, pool.self) || !beacon.hasSeparatePayloads(slot)) return []
 
     const { requests, answers, failures } = this.#collections.get(getBlockId(block)) ?? {}
-    const unsigned = `too few members signed its request in time: ${answers?.size ?? 0} answered, and it takes ${pool.quorum} good signatures`
-    const outcomes = [...this.#urls.keys()].map((host) => {
+    const unsigned = `it got no request, which needs ${pool.quorum} members to sign this list; ${answers?.size ?? 0} answered`
+    this.#outcomes = [...this.#urls.keys()].map((host) => {
       const problem = requests?.has(host) ? (failures?.get(host) ?? null) : unsigned
+      if (problem !== null) log.warn('a listed builder was not reached', { builder: host, slot, reason: problem })
       return { host, slot, problem }
     })
-
-    // A failed build is repeated in the same slot.
-    if (this.#outcomes[0]?.slot !== slot)
-      for (const { host, problem } of outcomes)
-        if (problem !== null)
-          log.warn('a listed builder did not get its request', { builder: host, slot, reason: problem })
-
-    this.#outcomes = outcomes
     return [...(requests?.values() ?? [])]
   }
 
@@ -187,24 +186,25 @@ export class DirectBids {
 
       const request = { url, slot, signature }
       requests.set(host, request)
-      void this.#announce(collection, host, request)
+      this.#announce(collection, host, request)
     }
   }
 
-  /** Never rejects. Each builder has its own call, so that a silent one hides no other's result. */
-  async #announce({ pool, failures }: Collection, host: string, request: BidRequest): Promise<void> {
+  /** Each builder has its own call, so that a silent one hides no other's result. */
+  #announce({ pool, failures }: Collection, host: string, request: BidRequest): void {
     const { beacon, time } = this.#ports
     const until = (time.clock.now() + time.slotMs * ANNOUNCEMENT_SLOTS) as Milliseconds
     const { signal, done } = withDeadline(time.clock, until, this.#ports.signal)
 
-    try {
-      await beacon.announceBidRequest(request, pool.publicKey, signal)
-      failures.set(host, null)
-    } catch (failure) {
-      const reason = signal.aborted ? 'it or the beacon node did not answer in time' : getErrorMessage(failure)
-      if (failures.get(host) !== null) failures.set(host, reason)
-    } finally {
-      done()
+    const onFailure = (failure: unknown): void => {
+      const reason = signal.aborted ? 'no answer in time' : getErrorMessage(failure).replace(/\s+/g, ' ')
+      if (failures.get(host) !== null) failures.set(host, `it has confirmed no announcement of the block: ${reason}`)
     }
+
+    beacon
+      .announceBidRequest(request, pool.publicKey, signal)
+      .then(() => failures.set(host, null), onFailure)
+      .finally(done)
+      .catch(logBug(this.#ports.log, 'announcing a block to a builder'))
   }
 }

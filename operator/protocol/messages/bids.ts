@@ -1,9 +1,6 @@
 import type { PartialSignature, PoolId, Slot } from '#common/ids.ts'
-import { BUILDER_HOST } from '#ethereum/spec/validator-messages.ts'
+import { BUILDER_HOST, MAX_BUILDERS } from '#ethereum/spec/validator-messages.ts'
 import { anyBytes, assertWellFormed, container, decode, encode, hex, list, mapped, uint, union } from './ssz.ts'
-
-/** How many builders a producer can list. Each costs every member of its clusters one signature per block. */
-export const MAX_BUILDERS = 8
 
 /** A block's first leader asks a member to sign a bid request for each host, and gets partial signatures in that order. */
 export type BidsMessage = { readonly poolId: PoolId; readonly slot: Slot } & (

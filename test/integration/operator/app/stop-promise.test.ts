@@ -101,6 +101,7 @@ async function startOperators(t: TestContext, { kinds, pools }: Layout) {
           self: id,
           outlook: () => ({ isKnown: true, seats, blocks: [], syncCommittee: [] }),
           ceremonies: createCeremonyStatistics(silentLog),
+          builderOutcomes: () => [],
           dutyRecords: () => [],
           earnings: nothing,
           bond: nothing,

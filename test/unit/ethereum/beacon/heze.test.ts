@@ -106,7 +106,7 @@ for (const [format, send] of Object.entries(FORMATS)) {
       const read = await node.readBlock({ fork, blinded, ssz })
 
       assert.equal(read.blockRoot, bytesToHex(heze.BeaconBlock.hashTreeRoot(builderBlock)))
-      assert.deepEqual(read.bid, { value: 2_000_000_000n })
+      assert.equal(read.bid?.value, 2_000_000_000n)
     })
 
     it('computes the signing root of a payload with its registrations', async () => {

@@ -121,7 +121,8 @@ export async function propose(scenario: Scenario) {
     send: (to, _, bytes) => void scheduler.at(scheduler.now + LATENCY_MS, () => handlers.get(to)?.(self, bytes)),
     isDirect: () => true,
     hasOpenPort: () => true,
-    onMessage(_, handler) {
+    onMessage(channel, handler) {
+      if (channel !== 'duty') return () => {}
       handlers.set(self, handler)
       return () => handlers.delete(self)
     },

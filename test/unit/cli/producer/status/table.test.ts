@@ -333,3 +333,20 @@ it('formatSummary says what the network waits for, and nothing of it once there 
   )
   assert.equal(findRow({ networkWaitsFor: null }), undefined)
 })
+
+it('formatStatusTable tells a promise from an enforced bid, and names a builder that was not reached', () => {
+  const block = { poolId: 1, value: '1500000000000000000' }
+  const blocks = [
+    { ...block, slot: 7, valueSource: 'bid' },
+    { ...block, slot: 8, valueSource: 'promise', builder: 'a.example' },
+  ]
+  const builders = [
+    { host: 'a.example', slot: 8, problem: null },
+    { host: 'b.example', slot: 8, problem: 'it got no request' },
+  ]
+
+  const text = formatStatusTable(createStatus({ blocks, builders }), NOW).join('\n')
+
+  assert.match(text, /7 +1\.5 ETH .* Ethereum enforces\n.* 8 +1\.5 ETH .* promise, which nothing enforces +a\.example/)
+  assert.match(text, /a\.example +8 +asked\n +b\.example +8 +it got no request/)
+})

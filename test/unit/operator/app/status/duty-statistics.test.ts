@@ -206,3 +206,14 @@ it('export the builder and the value of each of the latest 32 blocks, and the va
   assert.ok(lines.includes('openpools_block_value_eth{pool="2",slot="40",built_by="9",source="bid"} 0.5'))
   assert.ok(lines.includes('openpools_own_block_value_eth{pool="2",slot="40",built_by="9"} 1'))
 })
+
+it('list a block once for all seats, with the builder that only its leader knows', () => {
+  const { observe, summary } = createDutyStatistics()
+  const block = { poolId: toPoolId(2), slot: toSlot(7), valueSource: 'promise' } as const
+  const report = { ...block, builtBy: toProducerId(9), value: 5n, ownValue: undefined }
+
+  observe.proposed({ ...report, builder: 'relay.example' })
+  observe.proposed(report)
+
+  assert.deepEqual(summary().blocks, [{ ...block, value: '5', builder: 'relay.example' }])
+})

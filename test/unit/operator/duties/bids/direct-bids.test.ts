@@ -116,6 +116,14 @@ describe('direct bids', () => {
     )
   })
 
+  it('leave a repeated build without requests', async () => {
+    const { leader, enterSlot } = createCluster()
+    await enterSlot(1)
+
+    assertComplete(leader.take())
+    assert.deepEqual(leader.take(), [])
+  })
+
   it('show the members only hosts, and partial signatures to the leader alone', async () => {
     const { members, sent, enterSlot } = createCluster({ listers: [...TURNS.keys()] })
 
@@ -172,7 +180,7 @@ describe('direct bids', () => {
       leader.lines.map(({ data }) => data.builder),
       HOSTS,
     )
-    assert.match(leader.bids.outcomes[0]?.problem ?? '', /10 answered, and it takes 11/)
+    assert.match(leader.bids.outcomes[0]?.problem ?? '', /needs 11 members.*10 answered/)
     assert.doesNotMatch(JSON.stringify([leader.lines, leader.bids.outcomes]), /secret/)
   })
 
@@ -185,7 +193,7 @@ describe('direct bids', () => {
     assertComplete(leader.take())
     assert.deepEqual(
       leader.bids.outcomes.map(({ problem }) => problem),
-      ['it or the beacon node did not answer in time', null],
+      ['it has confirmed no announcement of the block: no answer in time', null],
     )
   })
 

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { raceAbort } from '#common/time.ts'
 import type { ProducedBlock } from '#ethereum/ports/beacon.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import type { ProposedBlock } from '#operator/duties/metrics.ts'
+import type { DutyError } from '#operator/duties/reasons.ts'
 import { createProposalStages } from '#operator/duties/stages/proposal.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { partialMock } from '#test/support/mock.ts'
@@ -156,4 +158,33 @@ describe('a proposal of another member’s block', () => {
       ownValueEth: null,
     })
   })
+})
+
+describe('a build whose beacon node never answers', () => {
+  for (const [requests, expected] of [
+    [[{ url: 'https://relay.example' }], 'NO_BEACON_DATA'],
+    [[], 'pending'],
+  ] as const) {
+    it(`is ${expected} after 3 s, with ${requests.length} listed builders`, async () => {
+      const clock = new TestClock()
+      const stages = createProposalStages(
+        partialMock<Parameters<typeof createProposalStages>[0]>({
+          time: new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }),
+          partials: { requestMissing() {}, aggregate: async () => '0x' },
+          bids: { takeRequests: () => requests },
+          beacon: {
+            produceBlock: (_: unknown, __: unknown, signal: AbortSignal) => raceAbort(new Promise(() => {}), signal),
+          },
+        }),
+      )
+      let outcome = 'pending'
+      stages.fetch(duty, new AbortController().signal).catch(({ code }: DutyError) => {
+        outcome = code
+      })
+
+      await clock.advanceTo(3_000)
+
+      assert.equal(outcome, expected)
+    })
+  }
 })
