@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { concat, type JsonRpcProvider, parseUnits, toQuantity } from 'ethers'
 import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
 import { deriveWallet } from '#devnet/scenario/wallets.ts'
-import { FEE_RECIPIENT } from './network.ts'
+import { BUILDER_FEE_RECIPIENT, FEE_RECIPIENT } from './network.ts'
 
 const FIELD_ELEMENTS = 4_096
 /** The scenario spends from the mnemonic's first account. */
@@ -45,13 +45,13 @@ export async function sendBlobs(provider: JsonRpcProvider, slotSeconds: number, 
   }
 }
 
-/** Checks that the chain has a pool's block with a blob, and returns how many. */
+/** Checks that the chain has a pool's own payload with a blob, and returns how many. */
 export async function countPoolBlocksWithBlobs(provider: JsonRpcProvider): Promise<number> {
   let count = 0
 
   for (let number = await provider.getBlockNumber(); number > 0; number--) {
     const block = await provider.getBlock(number)
-    if (block?.blobGasUsed && block.miner.toLowerCase() !== FEE_RECIPIENT) count++
+    if (block?.blobGasUsed && ![FEE_RECIPIENT, BUILDER_FEE_RECIPIENT].includes(block.miner.toLowerCase())) count++
   }
 
   assert.ok(count > 0, 'no block of a pool has a blob')

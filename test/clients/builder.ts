@@ -9,11 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import bls from '@chainsafe/bls'
 import { Keystore } from '@chainsafe/bls-keystore'
 import { ssz } from '@lodestar/types'
-import { concat, getBytes, type JsonRpcProvider, toBeHex, toQuantity, ZeroHash } from 'ethers'
+import { concat, getBytes, type JsonRpcProvider, parseEther, toBeHex, toQuantity, ZeroHash } from 'ethers'
 import { WEI_PER_GWEI } from '#common/amounts.ts'
 import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
 import { deriveWallet } from '#devnet/scenario/wallets.ts'
-import { type Clients, FEE_RECIPIENT, HOST, type Network } from './network.ts'
+import { BUILDER_FEE_RECIPIENT, type Clients, FEE_RECIPIENT, HOST, type Network } from './network.ts'
 
 /** The system contract of EIP-8282, and the domain of its signatures. */
 const DEPOSIT = { contract: '0x0000BFF46984E3725691FA540A8C7589300D8282', domainType: '0x0e000000' }
@@ -52,7 +52,7 @@ export async function startBuilder(program: string, config: string, network: Net
     `--paramsFile=${config}`,
     `--keystore=${network.write('builder.json', keystore.stringify())}`,
     `--keystorePassword=${network.write('builder-password', PASSWORD)}`,
-    `--executionFeeRecipient=${FEE_RECIPIENT}`,
+    `--executionFeeRecipient=${BUILDER_FEE_RECIPIENT}`,
     `--beaconNodeUrl=${await hideGossip(network.beaconPort)}`,
     `--execution.url=${network.engineUrl}`,
     `--execution.jwtSecret=${network.jwtSecret}`,
@@ -66,17 +66,13 @@ export async function startBuilder(program: string, config: string, network: Net
   ])
 }
 
-async function readBeacon<T>({ beaconUrl }: Clients, path: string): Promise<T | undefined> {
-  const response = await fetch(`${beaconUrl}${path}`)
-  return response.status === 404 ? undefined : ((await response.json()) as { data: T }).data
-}
-
 /** Deposits the builder's stake. The chain must be in Gloas. */
-export async function registerBuilder(clients: Clients, provider: JsonRpcProvider): Promise<void> {
+export async function registerBuilder({ beaconUrl }: Clients, provider: JsonRpcProvider): Promise<void> {
   const wallet = deriveWallet(MNEMONIC, SENDER_INDEX).connect(provider)
-  const genesis = await readBeacon<{ genesis_fork_version: string }>(clients, '/eth/v1/beacon/genesis')
+  const response = await fetch(`${beaconUrl}/eth/v1/beacon/genesis`)
+  const { data: genesis } = (await response.json()) as { data: { genesis_fork_version: string } }
   const forkRoot = ssz.phase0.ForkData.hashTreeRoot({
-    currentVersion: getBytes(genesis?.genesis_fork_version ?? ''),
+    currentVersion: getBytes(genesis.genesis_fork_version),
     genesisValidatorsRoot: getBytes(ZeroHash),
   })
   const domain = getBytes(concat([DEPOSIT.domainType, forkRoot.subarray(0, 28)]))
@@ -103,44 +99,41 @@ export async function listBuilder({ builderUrl }: Clients, folder: string, signa
   }
 }
 
-type Bid = Readonly<Record<'value' | 'fee_recipient' | 'block_hash', string>>
-type Block = { readonly message: { readonly body: { signed_execution_payload_bid?: { readonly message: Bid } } } }
 type Withdrawal = Readonly<Record<'address' | 'amount', string>>
+type Block = { readonly miner: string; readonly slotNumber: string; readonly withdrawals: readonly Withdrawal[] }
 
 /**
- * Checks that each of the builder's blocks comes from a request of an operator, and that one was revealed and has paid
- * its pool. Returns a sentence with the counts.
+ * Checks that an operator has asked for each of the builder's payloads, and that the chain has paid their bids to
+ * `FeeRecipient`. Returns a sentence with the counts. It reads geth's blocks, because Lodestar prunes its own.
  */
-export async function checkDirectBids(clients: Clients, provider: JsonRpcProvider, folder: string): Promise<string> {
-  const requested = globSync(join(folder, 'scenario/operator-*/operator.log'))
+export async function checkDirectBids(provider: JsonRpcProvider, folder: string): Promise<string> {
+  const chosen: readonly { readonly slot: number; readonly valueEth: string }[] = globSync(
+    join(folder, 'scenario/operator-*/operator.log'),
+  )
     .flatMap((file) => readFileSync(file, 'utf8').split('\n'))
     .filter((line) => line.includes('"block proposed"') && line.includes('"builder"'))
-    .map((line) => JSON.parse(line).slot)
+    .map((line) => JSON.parse(line))
 
-  const withdrawals: Withdrawal[] = []
+  const blocks: Block[] = []
   for (let number = await provider.getBlockNumber(); number > 0; number--)
-    withdrawals.push(...(await provider.send('eth_getBlockByNumber', [toQuantity(number), false])).withdrawals)
+    blocks.push(await provider.send('eth_getBlockByNumber', [toQuantity(number), false]))
 
-  const head = await readBeacon<{ head_slot: string }>(clients, '/eth/v1/node/syncing')
-  const counts = { won: 0, paid: 0 }
+  // The pools' own payloads name that contract.
+  const recipient = blocks.find(({ miner }) => ![FEE_RECIPIENT, BUILDER_FEE_RECIPIENT].includes(miner))?.miner
+  const payments = blocks
+    .flatMap(({ withdrawals }) => withdrawals)
+    .flatMap(({ address, amount }) => (address === recipient ? BigInt(amount) * WEI_PER_GWEI : []))
+  const revealed = blocks.filter(({ miner }) => miner === BUILDER_FEE_RECIPIENT)
+  assert.ok(revealed.length > 0, 'no direct bid has won')
 
-  for (let slot = 1; slot <= Number(head?.head_slot); slot++) {
-    const block = await readBeacon<Block>(clients, `/eth/v2/beacon/blocks/${slot}`)
-    const bid = block?.message.body.signed_execution_payload_bid?.message
-    if (bid === undefined || bid.value === '0') continue
+  for (const { slotNumber } of revealed) {
+    const bid = chosen.find(({ slot }) => slot === Number(slotNumber))
+    assert.ok(bid, `no operator has asked for the bid of slot ${Number(slotNumber)}`)
 
-    assert.ok(requested.includes(slot), `no operator has asked for the bid of slot ${slot}`)
-    counts.won++
-
-    // Members sign no block whose fee recipient is not the contract `FeeRecipient`.
-    const payment = withdrawals.findIndex(
-      ({ address, amount }) => address === bid.fee_recipient.toLowerCase() && BigInt(amount) === BigInt(bid.value),
-    )
-    if (payment < 0 || (await provider.getBlock(bid.block_hash)) === null) continue
-    withdrawals.splice(payment, 1)
-    counts.paid++
+    const payment = payments.indexOf(parseEther(bid.valueEth))
+    assert.ok(payment >= 0, `the bid of slot ${bid.slot} was not paid`)
+    payments.splice(payment, 1)
   }
 
-  assert.ok(counts.paid > 0, `${counts.won} direct bids have won, and none was revealed and paid`)
-  return `${counts.won} blocks of the pools had a direct bid, and ${counts.paid} of them were revealed and paid.`
+  return `The pools chose ${chosen.length} direct bids. ${revealed.length} were revealed, and paid to FeeRecipient.`
 }
