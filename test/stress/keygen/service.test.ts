@@ -218,7 +218,7 @@ describe('key generations', () => {
     await sim.until('the attempt to end', () => others.every((member) => member.ended.length === 1))
     for (const { ended } of others)
       assert.deepEqual(ended, [
-        { registered: false, code: 'GIVEN_UP', reason: 'the pool has expired, or was asked to exit' },
+        { registered: false, code: 'GIVEN_UP', reason: 'the pool has expired, or is exiting' },
       ])
     assert.ok(others.every((member) => countSecretBytes(member) > 0))
 
