@@ -73,9 +73,9 @@ it('a stuck rescue names the command instead of declaring a wind-down', async (t
 
 it('a staker who follows the advice of a stuck rescue redeems the whole stake', async (t) => {
   const declaration = /then run "openpools (.*?)"/.exec((await rescue(t, '1')).stdout)?.[1] ?? assert.fail()
-  const amount = /run "openpools rescue (.*?)"/.exec((await user.succeed(declaration)).stdout)?.[1] ?? assert.fail()
+  const next = /Next, run "openpools (.*?)"/.exec((await user.succeed(declaration)).stdout)?.[1] ?? assert.fail()
 
-  const { stdout } = await rescue(t, amount)
+  const { stdout } = await user.succeed(next)
 
   assert.equal(await chain.stakingPool.sharesOf(user.address), 0n)
   assert.match(stdout, /ETH paid to .*100% /s)
