@@ -217,9 +217,7 @@ describe('key generations', () => {
     sim.chain.retire()
     await sim.until('the attempt to end', () => others.every((member) => member.ended.length === 1))
     for (const { ended } of others)
-      assert.deepEqual(ended, [
-        { registered: false, code: 'GIVEN_UP', reason: 'the pool has expired, or is exiting' },
-      ])
+      assert.deepEqual(ended, [{ registered: false, code: 'GIVEN_UP', reason: 'the pool has expired, or is exiting' }])
     assert.ok(others.every((member) => countSecretBytes(member) > 0))
 
     await sim.pass(FINALITY_MS + SLOT_MS)
