@@ -130,7 +130,7 @@ async function runCluster(learns: (self: number) => boolean): Promise<Chain> {
   const random = new Random(48)
   const scheduler = new Scheduler(getSlotStart(POOLS) - 1)
   const chain = new Chain(scheduler)
-  const handlers = new Map<number, MessageHandler>()
+  const handlers = new Map<string, MessageHandler>()
   const end = new AbortController()
 
   for (let id = 1; id <= SIZE; id++) {
@@ -145,13 +145,13 @@ async function runCluster(learns: (self: number) => boolean): Promise<Chain> {
 
     const network = {
       self,
-      send: (to: number, _: string, bytes: Uint8Array) =>
-        void scheduler.at(scheduler.now + random.int(20, 80), () => handlers.get(to)?.(self, bytes)),
+      send: (to: number, channel: string, bytes: Uint8Array) =>
+        void scheduler.at(scheduler.now + random.int(20, 80), () => handlers.get(`${to}/${channel}`)?.(self, bytes)),
       isDirect: () => true,
       hasOpenPort: () => true,
-      onMessage(_: string, handler: MessageHandler) {
-        handlers.set(self, handler)
-        return () => handlers.delete(self)
+      onMessage(channel: string, handler: MessageHandler) {
+        handlers.set(`${self}/${channel}`, handler)
+        return () => handlers.delete(`${self}/${channel}`)
       },
     }
     const member = { self, size: SIZE, quorum: QUORUM, clock: new ProcessClock(scheduler), firstRoundMs: 1_333 }

@@ -173,7 +173,7 @@ describe('startNetwork', () => {
     })
     await assert.rejects(start(2, '/ip4/203.0.113.7/tcp/9000'), {
       code: 'CANNOT_LISTEN',
-      message: /: this machine has no such address$/,
+      message: /: this machine has no such address; choose a different --listen$/,
     })
   })
 
