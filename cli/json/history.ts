@@ -32,7 +32,10 @@ const ACCOUNT_ROW = {
     'withdrawal request',
     'withdrawal reversed',
     'withdrawal claim',
+    'request out',
+    'request in',
     'request loss',
+    'request loss so far',
     'request gain',
     'producer pay',
     'upkeep pay',
@@ -49,8 +52,15 @@ const ACCOUNT_ROW = {
   stake: optional(wei('What the account’s bETH and wBondETH are worth together.')),
   transaction: TRANSACTION,
   requestLoss: optional(wei('What a withdrawal request lost while it waited. It is negative for a gain.')),
-  counterparty: optional(address('A transfer’s other account, a request’s owner, or a claim’s receiver.')),
+  counterparty: optional(
+    address(
+      'The other account of a transfer or of a request that changes hands, a new request’s owner, or a claim’s receiver.',
+    ),
+  ),
   block: BLOCK,
+  balance: optional(wei('The account’s bETH.')),
+  wrapped: optional(tokens('The account’s wBondETH.', 'wBondETH')),
+  request: optional(wei('What a request that changes hands was worth when it was made, after the exit fee.')),
 }
 
 const PRODUCER_ROW = {

@@ -15,6 +15,9 @@ const ACCOUNT_COLUMNS: Readonly<Record<Field<AccountRow>, string>> = {
   requestLoss: 'request loss (ETH)',
   counterparty: 'counterparty',
   block: 'block',
+  balance: 'bETH',
+  wrapped: 'wBondETH',
+  request: 'request (ETH)',
 }
 const PRODUCER_COLUMNS: Readonly<Record<Field<ProducerRow>, string>> = {
   time: 'time (UTC)',
@@ -27,16 +30,19 @@ const PRODUCER_COLUMNS: Readonly<Record<Field<ProducerRow>, string>> = {
   block: 'block',
 }
 
+/** A spreadsheet with a decimal comma would read 29.985 as 29985. With all 18 decimals, it cannot. */
+const formatAmount = (wei: bigint): string => formatEther(wei).replace(/\d+$/, (decimals) => decimals.padEnd(18, '0'))
+
 // No cell needs quotes: each is a number, a date, a hash, an address or one of our own types.
 function formatCell(row: AccountRow | ProducerRow, field: string): string {
   if (field === 'time') return new Date(row.time * 1_000).toISOString()
 
   const value: unknown = Reflect.get(row, field)
-  return typeof value === 'bigint' ? formatEther(value) : String(value ?? '')
+  return typeof value === 'bigint' ? formatAmount(value) : String(value ?? '')
 }
 
 /**
- * Returns a history as the CSV file that the page and `openpools history` give. Amounts are in ETH, exact to the wei.
+ * Returns a history as the CSV file that the page and `openpools history` give. Amounts are in ETH, with 18 decimals.
  * @example
  * console.log(formatHistoryCsv(await getAccountHistory(network, view, account)))
  */

@@ -11,7 +11,7 @@ import { readTopic, readWord, toAddress, toTopic, ZERO_TOPIC } from './topics.ts
 import type { AccountEntry } from './transfers.ts'
 
 /** geth allows 1,000 alternatives for a topic. */
-const IDS_PER_FILTER = 500
+export const IDS_PER_FILTER = 500
 
 /** A request that an account has made or owned. */
 type Request = {
@@ -152,7 +152,9 @@ async function findLoss(books: Books, { account, request, made, readNextId }: Lo
   // The gain of a request that someone else has reversed is theirs.
   if (loss === 0n || (loss < 0n && reversal?.topics[2] !== account)) return []
 
-  const type = loss > 0n ? 'request loss' : 'request gain'
+  // A loss that can still change has a type of its own, so that no row of a finished period ever does.
+  const lossType = end === undefined ? 'request loss so far' : 'request loss'
+  const type = loss > 0n ? lossType : 'request gain'
   return [{ place, change: 0n, toEvent: () => ({ type, transaction: made.transactionHash, requestLoss: loss }) }]
 }
 

@@ -32,11 +32,29 @@ export type AccountEvent =
       readonly counterparty: string
     }
   | { readonly type: 'wind-down payment'; readonly claimed: bigint; readonly transaction: string }
-  | { readonly type: 'request loss' | 'request gain'; readonly transaction: string; readonly requestLoss: bigint }
+  | {
+      readonly type: 'request loss' | 'request loss so far' | 'request gain'
+      readonly transaction: string
+      readonly requestLoss: bigint
+    }
+  | {
+      readonly type: 'request out' | 'request in'
+      readonly transaction: string
+      readonly counterparty: string
+      /** What the request was worth when it was made, after the exit fee. */
+      readonly request: bigint
+    }
 
 type UndatedAccountRow =
   | AccountEvent
-  | { readonly type: 'opening' | 'closing'; readonly stake: bigint }
+  | {
+      readonly type: 'opening' | 'closing'
+      readonly stake: bigint
+      /** The `balanceOf` of bETH. */
+      readonly balance: bigint
+      /** The `balanceOf` of wBondETH, which is in shares. */
+      readonly wrapped: bigint
+    }
   | { readonly type: 'reward'; readonly stakeChange: bigint; readonly stake: bigint }
 
 /** What has happened to a producer in a transaction. */
@@ -49,8 +67,8 @@ export type ProducerEvent =
   | { readonly type: 'pay'; readonly pay: bigint; readonly cdt: bigint; readonly transaction: string }
 
 /**
- * A row of an account's history, by its `type`. `stake` is its bETH and wBondETH together. `counterparty` is a
- * transfer's other account, a request's owner, or a claim's receiver. A loss of the stake is a negative `reward`.
+ * A row of an account's history, by its `type`. `stake` is its bETH and wBondETH together. `counterparty` is the
+ * other account of a transfer of tokens or of a request, a new request's owner, or a claim's receiver. A loss of the stake is a negative `reward`.
  */
 export type AccountRow = Dated & UndatedAccountRow
 

@@ -20,7 +20,13 @@ export type Entry<Event> = {
 }
 
 type BalanceLine =
-  | { readonly type: 'opening' | 'closing'; readonly balance: bigint }
+  | {
+      readonly type: 'opening' | 'closing'
+      readonly balance: bigint
+      readonly place: Place
+      /** Returns the value there of some of the shares that are held. */
+      readonly getValue: (shares: bigint) => bigint
+    }
   | { readonly type: 'reward'; readonly change: bigint; readonly balance: bigint }
 
 export type StatementParameters<Event, BalanceRow> = {
@@ -80,7 +86,11 @@ export async function buildStatement<Event, BalanceRow>(
 
   const [opening, ...later] = checkpoints as readonly [Checkpoint, ...Checkpoint[]]
   let balance = getValue(opening)
-  const lines: Line<Event | BalanceRow>[] = [{ place: books.opening, row: toBalanceRow({ type: 'opening', balance }) }]
+  const toEnd = (type: 'opening' | 'closing', place: Place): Line<BalanceRow> => ({
+    place,
+    row: toBalanceRow({ type, balance, place, getValue: (shares) => getValue({ place, shares }) }),
+  })
+  const lines: Line<Event | BalanceRow>[] = [toEnd('opening', books.opening)]
 
   for (const step of [...entries, ...later].sort((a, b) => compareLogs(a.place, b.place))) {
     const { place } = step
@@ -96,7 +106,7 @@ export async function buildStatement<Event, BalanceRow>(
     }
   }
 
-  lines.push({ place: books.closing, row: toBalanceRow({ type: 'closing', balance }) })
+  lines.push(toEnd('closing', books.closing))
   return { isExact, lines }
 }
 

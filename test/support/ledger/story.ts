@@ -92,7 +92,11 @@ export class Story {
     'request for another': (actor, other) => this.#request(actor, other),
     'transfer of a request': async (actor, other) => {
       const request = await this.#findRequest(actor, ({ claims }) => claims.length === 0)
-      if (request) await this.#chain.withdrawalQueue.connect(actor).transferFrom(actor, other, request.id)
+      if (request === undefined) return
+
+      const queue = this.#chain.withdrawalQueue.connect(actor)
+      await queue.transferFrom(actor, actor, request.id)
+      this.#noteHandover(await this.#send(queue.transferFrom(actor, other, request.id)), actor, other, request.value)
     },
     claim: (actor) => this.#claim(actor, actor),
     'claim to another': (actor, other) => this.#claim(actor, other),
@@ -258,6 +262,15 @@ export class Story {
     return this.#getValue(await this.#readShares(actor, block), block)
   }
 
+  /** Returns the `balanceOf` of an actor's bETH and wBondETH at the end of a block. */
+  async readTokens(actor: Actor, blockTag: number) {
+    if (blockTag < this.#firstBlock) return { balance: 0n, wrapped: 0n }
+    return {
+      balance: await this.#chain.stakingPool.balanceOf(actor, { blockTag }),
+      wrapped: await this.#chain.wrappedBondEther.balanceOf(actor, { blockTag }),
+    }
+  }
+
   /** Returns the wei that a bond was worth at the end of a block. */
   async readBond(id: bigint, block: number): Promise<bigint> {
     return this.#getValue(await this.#readBondShares(id, block), block)
@@ -268,9 +281,10 @@ export class Story {
     const events = [...(this.#events.get(actor) ?? [])]
 
     for (const request of this.#requests.filter(({ maker }) => maker === actor)) {
-      const { block, requestLoss } = await this.#readLoss(request, head)
+      const { block, requestLoss, isWaiting } = await this.#readLoss(request, head)
       const { transaction } = request
-      if (requestLoss > 0n) events.push({ type: 'request loss', requestLoss, transaction, block })
+      if (requestLoss > 0n)
+        events.push({ type: isWaiting ? 'request loss so far' : 'request loss', requestLoss, transaction, block })
       if (requestLoss < 0n && request.reversal?.owner === actor)
         events.push({ type: 'request gain', requestLoss, transaction, block })
     }
@@ -291,7 +305,7 @@ export class Story {
     const worth = reversal?.amount ?? (await this.#getValue(rest.shares, block))
     let unpaid = worth - this.#getFee(worth)
     if (reversal === undefined && unpaid > rest.value) unpaid = rest.value
-    return { block, requestLoss: value - claimed - rest.claimable - unpaid }
+    return { block, requestLoss: value - claimed - rest.claimable - unpaid, isWaiting: rest.shares > 0n }
   }
 
   async #send(sending: Sent): Promise<Mined> {
@@ -402,7 +416,13 @@ export class Story {
     const stakeChange = await this.#readChange(maker, mined.block)
     const exitFee = -stakeChange - value
     this.#note(maker, { type: 'withdrawal request', stakeChange, exitFee, counterparty: owner.address, ...mined })
+    if (owner !== maker) this.#noteHandover(mined, maker, owner, value)
     this.#requests.push({ id, maker, value, claims: [], ...mined })
+  }
+
+  #noteHandover(mined: Mined, from: Actor, to: Actor, request: bigint): void {
+    this.#note(from, { type: 'request out', counterparty: to.address, request, ...mined })
+    this.#note(to, { type: 'request in', counterparty: from.address, request, ...mined })
   }
 
   async #findRequest(owner: Actor, isWanted: (request: Request) => boolean): Promise<Request | undefined> {

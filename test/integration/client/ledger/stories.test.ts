@@ -122,6 +122,8 @@ async function assertHistories(network: Network, story: Story, cuts: readonly nu
       const readBalance = (block: number) => story.readStake(actor, block)
       assert.deepEqual(listEvents(rows), sortEvents(events))
       await assertBalances(rows, { ...ends, milestones, readBalance })
+      assert.partialDeepStrictEqual(rows[0], await story.readTokens(actor, ends.opening))
+      assert.partialDeepStrictEqual(rows.at(-1), await story.readTokens(actor, ends.closing))
 
       const growth = (await readBalance(ends.closing)) - (await readBalance(ends.opening))
       assert.equal(earned, growth - sum(events, 'stakeChange') - sum(events, 'exitFee') - sum(events, 'requestLoss'))
@@ -185,7 +187,10 @@ const ALL_TYPES: Readonly<Record<Row['type'], true>> = {
   'withdrawal request': true,
   'withdrawal claim': true,
   'withdrawal reversed': true,
+  'request out': true,
+  'request in': true,
   'request loss': true,
+  'request loss so far': true,
   'request gain': true,
   'wind-down redemption': true,
   'wind-down payment': true,
@@ -219,7 +224,7 @@ it('the histories of random stories equal the contracts’ state', async (parent
       await assertHistories(network, story)
 
       await story.loseEverything()
-      await assertHistories(network, story, await pickCuts())
+      for (const type of await assertHistories(network, story, await pickCuts())) seen.add(type)
 
       for (const name of shuffle(names)) await story.run(name)
       await story.end()
