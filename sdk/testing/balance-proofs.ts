@@ -39,16 +39,38 @@ export async function readValidatorBalance(fork: Fork): Promise<bigint> {
   return totalAssets + reserve - balance - sumSentInStage(await readPools(fork), 'deposited')
 }
 
+/** Returns each pool that has a validator, with its part of `readValidatorBalance` in wei. */
+export async function readValidatorBalances(fork: Fork) {
+  const pools = (await readPools(fork)).filter(hasValidator)
+  const balances = splitByWeight(
+    clampToZero(await readValidatorBalance(fork)),
+    pools.map(({ sent }) => sent),
+  )
+  return pools.map((pool, position) => ({ pool, wei: balances[position] ?? 0n }))
+}
+
+/** @throws TestingError WRONG_STATE */
+export async function assertNotWoundDown({ stakingPool }: Fork): Promise<void> {
+  if (await stakingPool.isWoundDown())
+    throw new TestingError('WRONG_STATE', 'the network is wound down, so its balances can no longer be proven')
+}
+
 /** Adds wei to the staking pool's balance without a call, as a beacon chain withdrawal does. */
 export async function creditStakingPool({ node, addresses }: Fork, wei: bigint): Promise<void> {
   await node.setBalance(addresses.stakingPool, (await node.provider.getBalance(addresses.stakingPool)) + wei)
 }
 
+type ChainState = {
+  /** Whether so much stake is slashed that slashed pools may lose everything. By default, a pause stays as it is. */
+  readonly isMassSlashing?: boolean
+}
+
 /**
  * Completes a balance proof that books a profit (wei), or a loss if it is negative.
- * @throws TestingError BAD_ARGUMENT if the validators hold less than the loss.
+ * @throws TestingError BAD_ARGUMENT if the validators hold less than the loss, or WRONG_STATE after a wind-down.
  */
-export async function proveBalances(fork: Fork, profit: bigint): Promise<void> {
+export async function proveBalances(fork: Fork, profit: bigint, chain: ChainState = {}): Promise<void> {
+  await assertNotWoundDown(fork)
   const pools = await readPools(fork)
   const active = pools.filter(hasValidator)
   const validatorBalance = await readValidatorBalance(fork)
@@ -61,7 +83,7 @@ export async function proveBalances(fork: Fork, profit: bigint): Promise<void> {
   const gwei = active.length === 0 ? 0n : newBalance / GWEI
   // Validator balances are whole gwei. The remainder arrives like an execution reward.
   await creditStakingPool(fork, newBalance - gwei * GWEI)
-  await submitProof(fork, gwei, new Map(pools.map(({ id, sent }) => [BigInt(id), sent / GWEI])))
+  await submitProof(fork, gwei, new Map(pools.map(({ id, sent }) => [BigInt(id), sent / GWEI])), chain)
 }
 
 /**
@@ -69,7 +91,12 @@ export async function proveBalances(fork: Fork, profit: bigint): Promise<void> {
  * @param gwei What all validators have. They share it by the sizes of their pools.
  * @param sent The gwei of each pool's deposit, by pool id
  */
-async function submitProof(fork: Fork, gwei: bigint, sent: ReadonlyMap<bigint, bigint>): Promise<void> {
+async function submitProof(
+  fork: Fork,
+  gwei: bigint,
+  sent: ReadonlyMap<bigint, bigint>,
+  chain: ChainState,
+): Promise<void> {
   const { node, accounting, pools, stakingPool } = fork
   const snapshotId = await accounting.takeSnapshot.staticCall()
   await node.send(accounting.takeSnapshot.populateTransaction())
@@ -98,7 +125,7 @@ async function submitProof(fork: Fork, gwei: bigint, sent: ReadonlyMap<bigint, b
     )
   }
 
-  const slashings = await buildSlashingsVector(fork)
+  const slashings = await buildSlashingsVector(fork, chain)
   if (slashings !== undefined) leaves.set(SLASHINGS_GINDEX, merkleize(slashings))
 
   const mockState = await fork.publishState(leaves)
@@ -122,14 +149,12 @@ async function submitProof(fork: Fork, gwei: bigint, sent: ReadonlyMap<bigint, b
   }
 }
 
-/**
- * Returns the leaves of a `slashings` vector that keeps a forked network paused, or not paused, as it is. Undefined if
- * no slashed pool awaits its penalty.
- */
-async function buildSlashingsVector(fork: Fork): Promise<string[] | undefined> {
+/** Returns the leaves of the `slashings` vector. Undefined if no slashed pool awaits its penalty. */
+async function buildSlashingsVector(fork: Fork, { isMassSlashing }: ChainState): Promise<string[] | undefined> {
   const epoch = await fork.clock.epoch()
   if (!(await readPools(fork)).some(({ penaltyEpoch }) => epoch < penaltyEpoch)) return undefined
-  const slashedGwei = (await fork.stakingPool.isSlashingPaused()) ? fork.parameters.totalLossThreshold / GWEI : 0n
+  const isLarge = isMassSlashing ?? (await fork.stakingPool.isSlashingPaused())
+  const slashedGwei = isLarge ? fork.parameters.totalLossThreshold / GWEI : 0n
   const length = Number(fork.chain.epochsPerSlashingsVector) / AMOUNTS_PER_LEAF
   return Array.from({ length }, (_, index) => (index === 0 ? toChunk(slashedGwei) : ZeroHash))
 }

@@ -5,7 +5,6 @@ import {
   Contract,
   ContractFactory,
   JsonRpcProvider,
-  JsonRpcSigner,
   parseEther,
   type TransactionResponse,
   toQuantity,
@@ -13,12 +12,7 @@ import {
 } from 'ethers'
 import { artifacts, network as hardhat } from 'hardhat'
 import { openTestNetwork } from 'open-pools-client/testing'
-import {
-  StakingPool__factory,
-  WindDown__factory,
-  WithdrawalQueue__factory,
-  WrappedBondEther__factory,
-} from 'open-pools-client/typechain'
+import { StakingPool__factory, WithdrawalQueue__factory, WrappedBondEther__factory } from 'open-pools-client/typechain'
 
 const ETH = parseEther('1')
 const DAY = 86_400
@@ -28,7 +22,7 @@ const blockNumber = await new JsonRpcProvider(process.env.OPENPOOLS_RPC_URL).get
 const fork = await hardhat.create({ network: 'fork', override: { forking: { blockNumber } } })
 after(() => fork.close())
 const openPools = await openTestNetwork(fork.provider, process.env.OPENPOOLS_REGISTRY)
-const { registry, accounting, stakingPool, wrappedBondEther, withdrawalQueue, windDown } = openPools.addresses
+const { registry, stakingPool, wrappedBondEther, withdrawalQueue, windDown } = openPools.addresses
 // Only active pools raise the price. A young network may have none yet.
 await openPools.activatePools()
 
@@ -42,7 +36,6 @@ const savings = new Contract(deployed.target, abi, saver)
 const pool = StakingPool__factory.connect(stakingPool, saver)
 const queue = WithdrawalQueue__factory.connect(withdrawalQueue, saver)
 const wrapper = WrappedBondEther__factory.connect(wrappedBondEther, saver)
-const end = WindDown__factory.connect(windDown, saver)
 await savings.save({ value: ETH })
 
 let snapshot: string
@@ -81,20 +74,6 @@ async function measurePayment(sender: typeof saver, send: () => Promise<Transact
   return (await provider.getBalance(sender)) - before + (receipt?.fee ?? 0n)
 }
 
-/** The test helpers slash no validator, so this books a huge expected penalty in the name of the accounting. */
-async function startSlashingPause(): Promise<void> {
-  await provider.send('hardhat_impersonateAccount', [accounting])
-  await setBalance(accounting, ETH)
-  const now = (await provider.getBlock('latest'))?.timestamp ?? 0
-  await pool.connect(new JsonRpcSigner(provider, accounting)).bookProfit(0, 0, now, 1_000_000n * ETH)
-}
-
-async function declareWindDown(): Promise<void> {
-  const now = (await provider.getBlock('latest'))?.timestamp ?? 0
-  await openPools.passTime(Number(await end.declarableFrom()) - now, { proveBalances: false })
-  await end.declare()
-}
-
 it('rule 1: it finds the real wBondETH through the registry', async () => {
   assert.ok((await wrapper.balanceOf(savings)) > 0n)
 })
@@ -112,8 +91,10 @@ it('rule 3: worthOf reverts if the price is too old', async () => {
 })
 
 it('rule 4: worthOf reverts during a slashing pause, although the price is recent', async () => {
-  await startSlashingPause()
+  await openPools.startSlashingPause()
   await assert.rejects(readWorth(), /PriceUnreliable/)
+  await openPools.endSlashingPause()
+  assert.ok((await readWorth()) > 0n)
 })
 
 it('rule 5: the collateral is worth less than a withdrawal pays', async () => {
@@ -128,7 +109,7 @@ it('rule 6: a deposit that is refused reverts with the reason', async () => {
   assert.equal(await readRefusal((await pool.maxDeposit()) + ETH), 'MaxDepositExceeded')
   await openPools.passTime(openPools.staleAfter + DAY, { proveBalances: false })
   assert.equal(await readRefusal(ETH), 'StalePrice')
-  await startSlashingPause()
+  await openPools.startSlashingPause()
   assert.equal(await readRefusal(ETH), 'SlashingPauseActive')
 })
 
@@ -146,7 +127,7 @@ it('rule 7: a saver who withdraws owns the request, and gets ETH less the exit f
 it('rule 8: after a wind-down each saver gets its part of all ETH, whenever it withdraws', async () => {
   const otherSavings = new Contract(savings.target, abi, otherSaver)
   await otherSavings.save({ value: 2n * ETH })
-  await declareWindDown()
+  await openPools.declareWindDown()
   await assert.rejects(readWorth())
   const early = await measurePayment(saver, () => savings.withdraw())
   // The validators exit, and their ETH arrives.
