@@ -23,6 +23,14 @@ export function formatAmount(wei: bigint, digits = 4): string {
   return `${wei < 0n ? '−' : ''}${GROUPS.format(BigInt(whole))}${decimals === '' ? '' : `.${decimals}`}`
 }
 
+/** Like `formatAmount`, for a token without shares, such as CDT. It never shows more than there is. */
+export const formatTokens = (wei: bigint): string =>
+  formatAmount(wei > ROUNDING_TOLERANCE ? wei - ROUNDING_TOLERANCE : wei)
+
+/** Formats a typed amount for its button. A refused one has all its digits, or it could look like the limit. */
+export const formatTyped = (wei: bigint, refusal: string | undefined): string =>
+  formatAmount(wei, refusal === undefined ? 4 : 18)
+
 /** Like `formatAmount`, for an estimate: "about 1.5", but "< 0.0001" and "0". */
 export function formatEstimate(wei: bigint, digits = 4): string {
   const text = formatAmount(wei, digits)
@@ -53,10 +61,17 @@ export const formatDate = (seconds: number): string => DAYS.format(seconds * 1_0
 /** "Dec 24, 09:30" */
 export const formatDateTime = (seconds: number): string => TIMES.format(seconds * 1_000)
 
-const FULL_TIMES = new Intl.DateTimeFormat('en', { ...TIME_PARTS, year: 'numeric' })
+// A statement's periods are in UTC, so all of its times are.
+const UTC_DAYS = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeZone: 'UTC' })
+const UTC_TIMES = new Intl.DateTimeFormat('en', { ...TIME_PARTS, timeZone: 'UTC' })
+const FULL_TIMES = new Intl.DateTimeFormat('en', { ...TIME_PARTS, year: 'numeric', timeZone: 'UTC' })
 
-/** "Dec 24, 2026, 09:30" */
-export const formatFullTime = (seconds: number): string => FULL_TIMES.format(seconds * 1_000)
+/** Like `formatDate`, in UTC. */
+export const formatUtcDate = (seconds: number): string => UTC_DAYS.format(seconds * 1_000)
+/** Like `formatDateTime`, in UTC. */
+export const formatUtcTime = (seconds: number): string => UTC_TIMES.format(seconds * 1_000)
+/** "Dec 24, 2026, 09:30 UTC" */
+export const formatFullTime = (seconds: number): string => `${FULL_TIMES.format(seconds * 1_000)} UTC`
 
 const SHORT_DAYS = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric' })
 

@@ -1,4 +1,5 @@
-import { type BlockView, type Network, toBoundedCount } from './network.ts'
+import { decodeEvent, getEventLogs } from './events.ts'
+import { type BlockView, type Network, readEach, toBoundedCount } from './network.ts'
 
 const SECONDS_PER_DAY = 86_400
 const SECONDS_PER_YEAR = 365 * SECONDS_PER_DAY
@@ -41,6 +42,34 @@ export async function getPriceHistory(view: Pick<BlockView, 'read' | 'readWords'
     return { time: Number(time), totalAssets, totalShares }
   })
 }
+
+/**
+ * Reads the last `count` balance proofs that `getPriceHistory` leaves out, the oldest first.
+ * @throws ChainError HISTORY_PRUNED if the node lacks old logs.
+ */
+export async function getPausedProofs(
+  network: Network,
+  view: BlockView,
+  count: number,
+): Promise<readonly PricePoint[]> {
+  const logs = await getEventLogs(network, view, {
+    contract: 'accounting',
+    event: 'BalanceProofCompleted',
+    indexed: [],
+  })
+  const proofs = logs.map((log) => decodeEvent('accounting', 'BalanceProofCompleted', log))
+  const paused = proofs.filter(({ isSlashingPaused }) => isSlashingPaused).slice(-count)
+  return readEach(paused, async ({ snapshotId, totalAssets, totalShares }) => {
+    const { timestamp } = await view.read('accounting', 'getSnapshot', snapshotId)
+    return { time: Number(timestamp), totalAssets, totalShares }
+  })
+}
+
+/** Returns whether the last balance proof is missing from these points, as in a slashing pause. */
+export const hasUnrecordedProof = (
+  { lastProofAt }: { readonly lastProofAt: number },
+  points: readonly PricePoint[],
+): boolean => lastProofAt > (points.at(-1)?.time ?? lastProofAt)
 
 /** A share price: one share is worth `totalAssets / totalShares` wei. */
 export type Price = Pick<PricePoint, 'totalAssets' | 'totalShares'>
@@ -100,22 +129,31 @@ export type Fall = { readonly from: number; readonly to: number; readonly fracti
 
 /**
  * Returns the largest fall from an earlier to a later price that ends at `since` (seconds since 1970) or later. A fall
- * ends with a loss, so a price that only remains below an old peak has none.
+ * ends with a loss, so a price that only remains below an old peak has none. It begins at most `lookBack` seconds before
+ * the first such loss, or at the last point before that, so that a new loss does not revive an old one.
  */
-export function findLargestFall(points: readonly PricePoint[], since: number): Fall | undefined {
+export function findLargestFall(
+  points: readonly PricePoint[],
+  { since, lookBack }: { readonly since: number; readonly lookBack: number },
+): Fall | undefined {
+  const isRecentLoss = (point: PricePoint, index: number): boolean =>
+    point.time >= since && computeSharePrice(point) < computeSharePrice(points[index - 1] ?? point) * (1 - MIN_FALL)
+  const firstLoss = points.find(isRecentLoss)
+  if (firstLoss === undefined) return undefined
+
+  const start = points.findLastIndex(({ time }) => time < firstLoss.time - lookBack)
   let largest: Fall | undefined
   let peak = { time: 0, price: 0 }
-  let previousPrice = 0
 
-  for (const point of points) {
+  for (const [index, point] of points.entries()) {
+    if (index < start) continue
+
     const price = computeSharePrice(point)
     if (price >= peak.price) peak = { time: point.time, price }
 
-    const isLoss = price < previousPrice * (1 - MIN_FALL)
     const fraction = 1 - price / peak.price
-    if (isLoss && point.time >= since && fraction > (largest?.fraction ?? 0))
+    if (isRecentLoss(point, index) && fraction > (largest?.fraction ?? 0))
       largest = { from: peak.time, to: point.time, fraction }
-    previousPrice = price
   }
 
   return largest

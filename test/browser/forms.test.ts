@@ -131,7 +131,7 @@ describe('the page', {
     for (const [screen, button, rows] of [
       ['stake', 'Stake 1 ETH', ['You receive', 'Fees', 'Time to withdraw', 'Network fee']],
       ['wrap', 'Wrap 1 bETH', ['You receive', '1 wBondETH', 'Fee', 'Network fee']],
-      ['withdraw', 'Request 1 ETH', ['You receive', 'Exit fee', 'Claimable', 'Network fee']],
+      ['withdraw', 'Withdraw 1 bETH', ['You receive', 'Exit fee', 'Claimable', 'Network fee']],
     ] as const) {
       it(`previews an amount on #${screen} in four rows above a visible button, with details on demand`, async () => {
         const tab = await openConnected(screen, 3n * ETH)
@@ -196,7 +196,7 @@ describe('the page', {
   for (const [screen, button] of [
     ['stake', 'Stake 1.5 ETH'],
     ['wrap', 'Wrap 1.5 bETH'],
-    ['withdraw', 'Request 1.5 ETH'],
+    ['withdraw', 'Withdraw 1.5 bETH'],
   ] as const) {
     it(`shows the whole preview of #${screen} above the button on a phone`, async () => {
       const tab = await openOnPhone(screen)
@@ -269,7 +269,7 @@ describe('the page', {
     for (const [screen, unit, button, done] of [
       ['stake', 'ETH', 'Stake 1 ETH', 'Done. 1 ETH is staked'],
       ['wrap', 'bETH', 'Wrap 1 bETH', 'Done. 1 bETH is now wBondETH.'],
-      ['withdraw', 'bETH', 'Request 1 ETH', 'Done. Your request'],
+      ['withdraw', 'bETH', 'Withdraw 1 bETH', 'Done. Your request'],
       ['cdt', 'CDT', 'Lock 1 CDT', 'Done. Your CDT is now earning'],
     ] as const) {
       await tab.to(screen)
@@ -296,7 +296,7 @@ describe('the page', {
     const tab = await openConnected('withdraw', 3n * ETH)
     await tab.page.getByLabel('Amount').fill('0.5')
     await tab.waitForText('up to 0.49975 ETH')
-    await tab.button('Request 0.5 ETH').click()
+    await tab.button('Withdraw 0.5 bETH').click()
     await tab.waitForText('Done. Your request is listed under Withdraw.')
     assert.equal(await tab.page.getByText('You receive').count(), 0)
   })

@@ -159,7 +159,7 @@ describe('the page on a public chain', { skip }, () => {
     await scene.connect()
     await scene.page.getByLabel('Amount').fill('1')
     await assertPageReadable(scene.page, 'old figures')
-    await scene.button('Request 1 ETH').click()
+    await scene.button('Withdraw 1 bETH').click()
     await scene.waitForText(/^Done\. /)
   })
 

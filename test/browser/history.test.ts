@@ -79,7 +79,7 @@ describe('an account’s history', {
 
     const events = table.filter((row) => !row.startsWith('Reward')).reverse()
     assert.deepEqual(
-      events.map((row) => row.replace(/ \w+ \d+, 202\d, \d\d:\d\d/, ': ').trim()),
+      events.map((row) => row.replace(/ \w+ \d+, 202\d, \d\d:\d\d UTC/, ': ').trim()),
       [
         'Deposit: 3.000000',
         'Transfer out: −0.500000',
@@ -166,6 +166,38 @@ describe('an account’s history', {
     assert.ok(Math.abs(headline - Number(formatEther(sumResult(parseTaxFile(file))))) < 0.000_002, `${headline} ETH`)
     await tab.page.getByRole('row', { name: /^Opening .* 10\.0/ }).waitFor()
     await assertPageReadable(tab.page, 'a year of rewards')
+    for (const time of await tab.page.locator('tbody time').all()) {
+      const shown = new Date((await time.textContent()) ?? '').toISOString()
+      assert.equal(shown.slice(0, 16), (await time.getAttribute('datetime'))?.slice(0, 16))
+    }
+  })
+
+  it('keeps the chosen year over a reload, and mentions a wind-down only from its year on', async (t) => {
+    await chain.advance({ days: 60 })
+    await windDown(chain)
+    const { page, to, waitForText } = await visit.tab()
+    t.after(() => page.close())
+    await to(`rewards/${alice.address}`)
+    await waitForText('This figure ends at the wind-down')
+
+    await page.getByLabel('Period').selectOption('2026')
+    await waitForText('in 2026 (UTC)')
+    await page.reload()
+
+    await waitForText('in 2026 (UTC)')
+    assert.equal(await page.getByText('ends at the wind-down').count(), 0)
+  })
+
+  it('offers no file while the chosen year is still being read', async (t) => {
+    const { page, to, button } = await visit.tab()
+    t.after(() => page.close())
+    await to(`rewards/${alice.address}`)
+    await button('Download as CSV').waitFor()
+    await page.route('**', (route) => (route.request().method() === 'POST' ? undefined : route.fallback()))
+
+    await page.getByLabel('Period').selectOption('2026')
+
+    assert.equal(await button('Download as CSV').isDisabled(), true)
   })
 
   it('shows a producer its shared loss, and its penalty at the value that it had', async (t) => {

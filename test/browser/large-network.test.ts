@@ -180,7 +180,7 @@ describe('the page of a network with 1,250 pools, a year of logs and no free ETH
       await preview.getByText('Details').click()
       for (const text of ['wait time unknown', 'up to 0.09995 ETH', '0.00005 ETH (0.05%)', 'cannot be cancelled'])
         await preview.getByText(text).waitFor()
-      await tab.button('Request 0.1 ETH').click()
+      await tab.button('Withdraw 0.1 bETH').click()
 
       await tab.waitForText(/^Done\. /)
     })

@@ -156,7 +156,7 @@ describe('the page', {
       await visit.waitForText('0.49975 ETH, or less')
       await visit.waitForText('0.00025 ETH (0.05%)')
       await visit.waitForText('A request earns nothing, and cannot be cancelled.')
-      await visit.tabTo('Request 0.5 ETH')
+      await visit.tabTo('Withdraw 0.5 bETH')
       await visit.page.keyboard.press('Enter')
       await visit.waitForText('Done. Your request is listed under Withdraw.')
       assert.equal(visit.wallet.transactionRequests, requestCount + 1, 'one signature')
@@ -210,7 +210,7 @@ describe('the page', {
       // The last proof's gain is released into the balance meanwhile.
       await visit.button('Max').click()
       await chain.wait({ seconds: 60 })
-      await visit.button(/^Request/).click()
+      await visit.button(/^Withdraw /).click()
       await visit.waitForText('is listed under Withdraw.')
       await visit.waitForText('You have nothing staked.')
 

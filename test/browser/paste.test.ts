@@ -12,6 +12,7 @@ import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.
 import { openVisit, type Visit } from '#test/support/browser/visit.ts'
 import { createCommandCases } from '#test/support/command-cases.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
+import { windDown } from '#test/support/network/bad-days.ts'
 import { SMALL } from '#test/support/network/network.ts'
 
 const HAS_SCRIPT = spawnSync('script', ['-qec', 'true', '/dev/null']).status === 0
@@ -78,6 +79,26 @@ describe('the paste box', {
     })
   }
 
+  it('names the producer that leaves, and needs a tick', async () => {
+    await paste(await runInTerminal('leave'))
+    const button = visit.button('Leave the network')
+    assert.ok(await button.isDisabled())
+
+    await visit.page
+      .locator('details:has(textarea)')
+      .getByLabel(/^I want producer \d+ to leave permanently/)
+      .check()
+
+    assert.ok(await button.isEnabled())
+  })
+
+  it('describes each of several transactions, with its ETH', async () => {
+    await paste(await runInTerminal('register --address 127.0.0.1'))
+
+    await visit.waitForText(/^Others will reach producer \d+ at/)
+    await visit.waitForText(/^The operator 0x\w+ becomes a producer, with a bond of 4 ETH/)
+  })
+
   describe('with a proposal of a new owner', () => {
     const { address: newOwner } = Wallet.createRandom()
     const confirmation = () => visit.page.getByLabel('I have checked the whole address')
@@ -111,6 +132,15 @@ describe('the paste box', {
       assert.ok(await visit.button('Propose a new owner').isDisabled())
     })
 
+    it('refuses Ethereum’s deposit contract', async () => {
+      const [, { depositContract }] = await chain.registry.deployment()
+      const { to, data } = await chain.producers.proposeOwner.populateTransaction(1, depositContract)
+
+      await paste(JSON.stringify({ chainId: String(chain.chainId), to, data, value: '0' }))
+
+      await visit.waitForText(/The new owner.*deposit contract/)
+    })
+
     it('proposes, cancels, proposes again, and shows the producer to the owner who accepts', async (t) => {
       t.after(await chain.save())
       const user = await chain.createUser(ETH)
@@ -118,7 +148,7 @@ describe('the paste box', {
         await paste(await runInTerminal(line))
         if (button.startsWith('Propose')) await confirmation().check()
         await visit.button(button).click()
-        await visit.waitForText(/^Done\. /)
+        await visit.waitForText(button.startsWith('Propose') ? /^Done\. .*once the new owner accepts/ : /^Done\. /)
         await visit.button('Dismiss').click()
       }
 
@@ -137,6 +167,21 @@ describe('the paste box', {
 
       await tab.page.getByRole('heading', { name: 'Your producer' }).waitFor()
     })
+  })
+
+  it('lets an owner propose a new one after a wind-down', async (t) => {
+    t.after(await chain.save())
+    await windDown(chain)
+    const { page, to, connect, button } = await visit.tab()
+    t.after(() => page.close())
+    await to('producer')
+    await connect()
+
+    await page.getByText('Change a bond’s owner').click()
+    await page.getByLabel('Paste its output').fill(await runInTerminal(`change-owner ${Wallet.createRandom().address}`))
+    await page.getByLabel('I have checked the whole address').check()
+
+    assert.ok(await button('Propose a new owner').isEnabled())
   })
 
   it('refuses a registration that has an earlier "leave" in its scrollback', async () => {

@@ -66,7 +66,7 @@ describe('what the page asks a wallet to sign', {
     await tab.page.evaluate(REFRESH)
     await tab.waitForText('You have 2.3')
 
-    await tab.button('Request 0.3 ETH').click()
+    await tab.button('Withdraw 0.3 bETH').click()
     await tab.waitForText(/^Done\. /)
 
     const { value } = await chain.withdrawalQueue.request(await chain.stakingPool.lastRequestId())
@@ -84,7 +84,7 @@ describe('what the page asks a wallet to sign', {
     await tab.page.getByRole('link', { name: 'Withdraw' }).click()
     await tab.waitForText('You have nothing staked.')
     await tab.button('Max').click()
-    await tab.button(/^Request </).click()
+    await tab.button(/^Withdraw </).click()
 
     await tab.waitForText(/^Done\. /)
     assert.equal(await chain.withdrawalQueue.balanceOf(user), 1n)

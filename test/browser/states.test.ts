@@ -11,7 +11,7 @@ import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.
 import { REFRESH, ROUTES } from '#test/support/browser/screens.ts'
 import { openVisit, type Tab, type TabOptions, type Visit } from '#test/support/browser/visit.ts'
 import { METER, measureLoad } from '#test/support/large-network/screens.ts'
-import { bookLargeLoss, reportSlashing, windDown } from '#test/support/network/bad-days.ts'
+import { bookLargeLoss, reportSlashing, startPause, windDown } from '#test/support/network/bad-days.ts'
 import { SMALL } from '#test/support/network/network.ts'
 
 /** Wrong in any state. */
@@ -75,6 +75,7 @@ describe('what the screens say', {
 
   const STATES: Readonly<Record<string, State>> = {
     'a healthy network': { enter: () => chain.earn(ETH / 10n), untrue: [] },
+    'a slashing pause': { enter: () => startPause(chain, 1), untrue: [/expected [A-Z]/, /need old logs/] },
     'wiped-out bonds': {
       enter: () => bookLargeLoss(chain, 1),
       untrue: [/It has a bond/, /bears losses before stakers/, /It bears losses/, /0\.0 ETH staked per/],
@@ -120,6 +121,65 @@ describe('what the screens say', {
       }
     })
   }
+
+  it('lists the proofs of a slashing pause, and marks the slashed seat', async (t) => {
+    const tab = await openTab(t, await createHolder(t))
+    const [member] = await chain.clusters.getMembers(1)
+    await startPause(chain, 1)
+    const times = [await chain.stakingPool.lastProofAt()]
+    await chain.advance({ days: 1 })
+    await chain.count()
+    times.push(await chain.stakingPool.lastProofAt())
+
+    await tab.to('network')
+    for (const time of times)
+      await tab.page.locator(`time[datetime="${new Date(Number(time) * 1_000).toISOString()}"]`).waitFor()
+    await tab.to(`producers/${member}`)
+
+    await tab.page.getByRole('row', { name: /^Pool.1 Slashed/ }).waitFor()
+  })
+
+  it('counts a paid request among the holdings after a wind-down', async (t) => {
+    const user = await createHolder(t)
+    await chain.stakingPool.connect(chain.staker).deposit({ value: 2n * ETH })
+    await chain.withdrawalQueue.connect(user).requestWithdrawal(ETH)
+    await chain.advance({ days: 2 })
+    await windDown(chain)
+
+    const { page } = await openTab(t, user)
+
+    assert.match((await page.locator('dt:has-text("Paid requests") + dd').textContent()) ?? '', /^0\.999\d ETH$/)
+  })
+
+  it('never rounds a refused amount of CDT up to the minimum', async (t) => {
+    const user = await createHolder(t)
+    await chain.giveCdt(user.address, ETH - 1n)
+    const tab = await openTab(t, user)
+    await tab.to('cdt')
+    await tab.waitForText('You have 0.9999 CDT')
+
+    await tab.button('Max').click()
+
+    await tab.button('Lock 0.999999999999999999 CDT').waitFor()
+  })
+
+  it('keeps a stake of four digits in one line on a phone with large text', async (t) => {
+    const user = await createHolder(t)
+    await chain.register(12)
+    await chain.networkHelpers.setBalance(user.address, 1_300n * ETH)
+    await chain.stakingPool.connect(user).deposit({ value: 1_199n * ETH + ETH / 2n })
+    const { page, waitForText } = await openTab(t, user, { isPhone: true })
+    await waitForText(/^1,201/)
+
+    await assertFitsLargeText(page)
+
+    await until('no line begins among the decimals', () =>
+      page.evaluate<boolean>(`[...document.querySelectorAll('.growing > span:not(.unit)')]
+        .flatMap((span) => span.textContent ? [...span.getClientRects()] : [])
+        .every(({ left }, index, rects) => index === 0 || left >= rects[index - 1].right - 1)`),
+    )
+    assert.match((await page.locator('.growing').textContent()) ?? '', /^1,201\.\d{2}/)
+  })
 
   it('gives "Max" the right reason if the network is full', async (t) => {
     const user = await createHolder(t)
@@ -192,7 +252,7 @@ describe('what the screens say', {
     await chain.stakingPool.connect(chain.staker).deposit({ value: 2n * ETH })
     await tab.to('withdraw')
     await page.getByLabel('Amount').fill('0.5')
-    await tab.button('Request 0.5 ETH').click()
+    await tab.button('Withdraw 0.5 bETH').click()
     await tab.waitForText(/^Done\. /)
     await page.locator('.request').waitFor()
     await page.evaluate('scrollTo(0, document.body.scrollHeight)')

@@ -85,7 +85,7 @@ describe('the page with real wallets', {
 
     for (const [screen, button, done] of [
       ['wrap', 'Wrap 1 bETH', 'Done. 1 bETH is now wBondETH.'],
-      ['withdraw', 'Request 1 ETH', 'Done. Your request'],
+      ['withdraw', 'Withdraw 1 bETH', 'Done. Your request'],
     ] as const) {
       await tab.to(screen)
       await tab.page.getByLabel('Amount').fill('1')
@@ -263,11 +263,11 @@ describe('the page with real wallets', {
     await app.getByRole('link', { name: 'Withdraw' }).click()
     await app.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await app.getByLabel('Amount').fill('0.5')
-    await submit('Request 0.5 ETH', 'Your wallet reports that this was cancelled', () =>
+    await submit('Withdraw 0.5 bETH', 'Your wallet reports that this was cancelled', () =>
       Object.assign(safe.proposals.at(-1) ?? {}, { status: 'CANCELLED' }),
     )
     await app.getByRole('button', { name: 'Dismiss' }).click()
-    await submit('Request 0.5 ETH', 'Done. Your request')
+    await submit('Withdraw 0.5 bETH', 'Done. Your request')
     assert.equal(await chain.withdrawalQueue.balanceOf(safe.address), 1n)
 
     await chain.wait({ seconds: 20 * HOUR })
@@ -481,7 +481,7 @@ describe('the page with real wallets', {
     await tab.page.getByRole('link', { name: 'Withdraw' }).click()
     await tab.page.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await tab.page.getByLabel('Amount').fill('2')
-    await tab.button('Request 2 ETH').click()
+    await tab.button('Withdraw 2 bETH').click()
     await tab.waitForText('Done. Your request is listed under Withdraw.')
     await tab.page.locator('.request', { hasText: /^1\.99(9|89) ETH/ }).waitFor()
     await tab.waitForText('You have 1.00')

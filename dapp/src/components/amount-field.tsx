@@ -2,7 +2,7 @@ import { type Signal, useSignal } from '@preact/signals'
 import { useEffect, useId } from 'preact/hooks'
 import { explainError } from '#client/refusals.ts'
 import { formatExactEth } from '#common/amounts.ts'
-import { formatAmount } from '../format.ts'
+import { formatAmount, formatTokens } from '../format.ts'
 import { formatAmountInput, listAmountReadings } from '../typed-amount.ts'
 
 type Props = {
@@ -45,7 +45,7 @@ export function AmountField({ label, unit, text, balance, getMax = async () => b
         <label for={id}>{label}</label>
         {balance !== undefined && (
           <span class="note">
-            You have <span class="number">{formatAmount(balance)}</span> {unit}
+            You have <span class="number">{(unit === 'CDT' ? formatTokens : formatAmount)(balance)}</span> {unit}
           </span>
         )}
       </div>

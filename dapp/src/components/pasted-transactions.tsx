@@ -1,8 +1,9 @@
 import { useSignal } from '@preact/signals'
 import type { Network } from '#client/network.ts'
-import { MAX_PASTED_GAS, type PrintedCall, parsePrintedCalls } from '#client/producers.ts'
+import { MAX_PASTED_GAS, type PrintedCall, parsePrintedCalls } from '#client/printed-calls.ts'
 import { assertSafeRecipient } from '#client/recipient.ts'
 import { explainError } from '#client/refusals.ts'
+import { formatIds } from '#common/text.ts'
 import type { ActionName } from '../actions.ts'
 import { formatAmount } from '../format.ts'
 import { store } from '../state.ts'
@@ -21,12 +22,15 @@ function getActionName(printed: readonly PrintedCall[]): ActionName {
 const getButtonLabel = ([first, ...more]: readonly PrintedCall[]): string =>
   more.length === 0 ? (first?.title ?? '') : `Send all ${more.length + 1} transactions`
 
+/** The stored record of an action has room for only a short figure. */
+const MAX_STORED_IDS = 5
+
 type Proposal = NonNullable<PrintedCall['proposal']>
 
 /** Returns why one of the proposed addresses cannot own a bond. Undefined if all can. */
-function checkProposals({ addresses }: Network, proposals: readonly Proposal[], operators: readonly string[]) {
+function checkProposals(network: Network, proposals: readonly Proposal[], operators: readonly string[]) {
   try {
-    for (const { newOwner } of proposals) assertSafeRecipient('The new owner', newOwner, { addresses, operators })
+    for (const { newOwner } of proposals) assertSafeRecipient('The new owner', newOwner, { ...network, operators })
     return undefined
   } catch (error) {
     return explainError(error)
@@ -37,13 +41,19 @@ function checkProposals({ addresses }: Network, proposals: readonly Proposal[], 
 export function PastedTransactions({ operators }: { readonly operators: readonly string[] }) {
   const isFirst = operators.length === 0
   const text = useSignal('')
-  const isSure = useSignal(false)
+  const isSureOfOwner = useSignal(false)
+  const isSureToLeave = useSignal(false)
+  const isWoundDown = store.overview.value?.isWoundDown === true
   const network = store.network.value
   const account = connection.value?.account
   if (network === undefined) return null
 
   const printed = text.value.trim() === '' ? undefined : parsePrintedCalls(network, text.value, operators)
   const proposals = printed?.flatMap(({ proposal }) => proposal ?? []) ?? []
+  const proposedIds = proposals.map(({ producerId }) => producerId)
+  const leavers = printed?.flatMap(({ leaver }) => leaver ?? []) ?? []
+  const payments = printed?.map(({ call }) => call.value).filter((value) => value > 0n) ?? []
+  const lacksTick = (proposals.length > 0 && !isSureOfOwner.value) || (leavers.length > 0 && !isSureToLeave.value)
 
   const validate = () => {
     if (text.value.trim() === '') return undefined
@@ -55,14 +65,19 @@ export function PastedTransactions({ operators }: { readonly operators: readonly
     return checkProposals(network, proposals, operators)
   }
 
+  const flags = `--print --owner ${account ?? '0x…'} --registry ${network.addresses.registry}`
   return (
     <>
       <p>
-        Run this on your operator’s machine, with --address if it has an open port. It prints the transactions for your
-        wallet to send.
+        Run this on your operator’s machine{!isWoundDown && ', with --address if it has an open port'}. It prints the
+        transactions for your wallet to send.
       </p>
       <Command
-        text={`./openpools register --print --owner ${account ?? '0x…'} --registry ${network.addresses.registry}`}
+        text={
+          isWoundDown
+            ? `./openpools change-owner ${isFirst ? '--accept' : 'NEW_OWNER'} ${flags}`
+            : `./openpools register ${flags}`
+        }
       />
       <div class="amount">
         <label for="printed">Paste its output</label>
@@ -74,24 +89,17 @@ export function PastedTransactions({ operators }: { readonly operators: readonly
           value={text}
           onInput={({ currentTarget }) => {
             text.value = currentTarget.value
-            isSure.value = false
+            isSureOfOwner.value = false
+            isSureToLeave.value = false
           }}
         />
       </div>
-      {printed?.map(
-        ({ move }) =>
-          move && (
-            <p
-              key={move.producerId}
-            >{`Others will reach producer ${move.producerId} ${move.address ? `at ${move.address}` : 'through relays'}`}</p>
-          ),
-      )}
-      {printed?.map(
-        ({ call }) =>
-          call.data === '0x' && (
-            <p key={call.to}>{`The operator ${call.to} gets ${formatAmount(call.value)} ETH for gas`}</p>
-          ),
-      )}
+      {printed?.map(({ description }, index) => (
+        <p key={index} class="pasted">
+          {description}
+        </p>
+      ))}
+      {payments.length > 1 && <p>In all, you send {formatAmount(payments.reduce((sum, value) => sum + value))} ETH.</p>}
       {proposals.map(({ producerId, newOwner }) => (
         <p key={`${producerId} ${newOwner}`} class="error">
           <code class="address">{newOwner}</code>
@@ -99,19 +107,27 @@ export function PastedTransactions({ operators }: { readonly operators: readonly
         </p>
       ))}
       {proposals.length > 0 && (
-        <Confirmation isTicked={isSure}>I have checked the whole address, and want it to get the bond</Confirmation>
+        <Confirmation isTicked={isSureOfOwner}>
+          I have checked the whole address, and want it to get the bond
+        </Confirmation>
+      )}
+      {leavers.length > 0 && (
+        <Confirmation isTicked={isSureToLeave}>
+          I want {formatIds('producer', leavers, leavers.length)} to leave permanently
+        </Confirmation>
       )}
       {printed?.some(({ call }) => call.data !== '0x') && <Recipient address={network.addresses.producers} />}
       {printed?.some(({ call }) => call.data !== '0x' && call.value > 0n) && <EndDate />}
       <Action
         name={getActionName(printed ?? [])}
+        figure={proposedIds.length > 0 ? formatIds('producer', proposedIds, MAX_STORED_IDS) : ''}
         inputError={validate()}
-        isDisabled={printed === undefined || (proposals.length > 0 && !isSure.value)}
+        isDisabled={printed === undefined || lacksTick}
         calls={() => printed?.map(({ call }) => call) ?? []}
         input={text}
       >
         {printed === undefined
-          ? isFirst
+          ? isFirst && !isWoundDown
             ? `Bond ${formatAmount(network.bond)} ETH and register`
             : 'Send it'
           : getButtonLabel(printed)}

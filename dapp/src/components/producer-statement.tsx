@@ -29,7 +29,11 @@ function LoadedStatement({ producer, pay }: Props) {
   const { result, progress, period } = useStatement(
     (network, view, options) => getProducerHistory(network, view, producer.id, options),
     // The price moves the amounts in every block, so this names only what an event changes.
-    { interval: READ_INTERVAL, input: [producer.bond / BOND_STEP, producer.penalties, pay.ether === 0n].join() },
+    {
+      subject: `producer ${producer.id}`,
+      interval: READ_INTERVAL,
+      input: [producer.bond / BOND_STEP, producer.penalties, pay.ether === 0n].join(),
+    },
   )
   return (
     <>
@@ -37,7 +41,12 @@ function LoadedStatement({ producer, pay }: Props) {
       <ScanProgress progress={progress} />
       {result !== undefined && 'problem' in result && <p class="note">{result.problem}</p>}
       {result !== undefined && 'history' in result && (
-        <StatementTable caption="Bond and pay, in ETH" {...result} lines={result.history.rows.map(toTableLine)}>
+        <StatementTable
+          caption="Bond and pay, in ETH"
+          {...result}
+          isOutdated={period.isLoading}
+          lines={result.history.rows.map(toTableLine)}
+        >
           Pay is listed when it is claimed. It is in its owner’s file too, so do not add the two.
         </StatementTable>
       )}

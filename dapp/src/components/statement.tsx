@@ -78,6 +78,8 @@ function TableRow({ line: { time, type, amount, gain, note, balance } }: { reado
 }
 
 type TableProps = Statement<AccountHistory | ProducerHistory> & {
+  /** Whether the user has chosen another period, which has not been read yet. */
+  readonly isOutdated: boolean
   readonly caption: string
   /** One for each row of `history`. */
   readonly lines: readonly TableLine[]
@@ -86,7 +88,7 @@ type TableProps = Statement<AccountHistory | ProducerHistory> & {
 }
 
 /** Shows a statement, the latest row first, and offers it as a CSV file. */
-export function StatementTable({ caption, history, year, lines, children }: TableProps) {
+export function StatementTable({ caption, history, year, isOutdated, lines, children }: TableProps) {
   const showsAll = useSignal(false)
   // For all time, the opening is 0, and the closing repeats the last balance.
   const listed = (year === undefined ? lines.slice(1, -1) : lines)
@@ -118,7 +120,11 @@ export function StatementTable({ caption, history, year, lines, children }: Tabl
             Show all {listed.length}
           </button>
         )}
-        <button type="button" onClick={() => downloadFile(fileName, 'text/csv', formatHistoryCsv(history))}>
+        <button
+          type="button"
+          disabled={isOutdated}
+          onClick={() => downloadFile(fileName, 'text/csv', formatHistoryCsv(history))}
+        >
           Download as CSV
         </button>
         <span class="note">{children}</span>

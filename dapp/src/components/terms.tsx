@@ -72,7 +72,12 @@ export function Seats({ producer, seats }: { readonly producer: ProducerRecord; 
         {seats.map((pool) => (
           <tr key={pool.id}>
             <td>
-              <PoolLink id={pool.id} />
+              <PoolLink id={pool.id} />{' '}
+              {pool.isSlashed && (
+                <small>
+                  <strong class="error">Slashed</strong>
+                </small>
+              )}
             </td>
             <td>{describeSeat(pool, producer.id)}</td>
           </tr>
@@ -91,6 +96,11 @@ export function PaidTerms({ history }: { readonly history: TermHistory | null | 
   return (
     <>
       {terms.length > 0 && <PaidTermsTable terms={terms} />}
+      {terms.length > 0 && (
+        <p class="note">
+          Each term’s pay has the price of its day. Unclaimed pay is bETH, so it has gained and lost since then.
+        </p>
+      )}
       {terms.length === 0 && earlier === undefined && (
         <p class="note">
           No term has been paid yet. A term is paid when it ends, by participation and by what its pool has earned.

@@ -8,7 +8,7 @@ import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
 import { Fact } from '../components/fact.tsx'
-import { formatAmount, formatDate } from '../format.ts'
+import { formatAmount, formatDate, formatTokens, formatTyped } from '../format.ts'
 import { getChainTime, store } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
 
@@ -41,7 +41,7 @@ function Position({ position }: { readonly position: CdtPosition }) {
 }
 
 const checkAmount = (amount: bigint, balance: bigint): string | undefined =>
-  amount > balance ? `You have ${formatAmount(balance)} CDT.` : checkCdtLock(amount)
+  amount > balance ? `You have ${formatTokens(balance)} CDT.` : checkCdtLock(amount)
 
 /** Shows what holders of CDT can do. Producers get this token beside their pay. */
 export function Cdt() {
@@ -97,7 +97,7 @@ export function Cdt() {
                 calls={() => (amount === undefined ? [] : lockCdt(network, amount))}
                 input={text}
               >
-                Lock{amount ? ` ${formatAmount(amount)}` : ''} CDT
+                Lock{amount ? ` ${formatTyped(amount, inputError)}` : ''} CDT
               </Action>
             </form>
           )}

@@ -1,17 +1,16 @@
 import { useRef } from 'preact/hooks'
 import { explainDepositLimit } from '#client/notices.ts'
 import { getPackedPools, listAllIds, sumSentInStage } from '#client/pool-lifecycle.ts'
-import { computeLossCover, convertToAssets } from '#client/queries.ts'
+import { computeLossCover } from '#client/queries.ts'
 import { useChainRead } from '../chain-read.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
+import { LatestProofs } from '../components/latest-proofs.tsx'
 import { getPoolInterval, PoolsTable } from '../components/pools-table.tsx'
 import { ProducersTable } from '../components/producers-table.tsx'
-import { TableHead } from '../components/table-head.tsx'
-import { formatAmount, formatDateTime, formatFixed } from '../format.ts'
+import { formatAmount } from '../format.ts'
 import { store } from '../state.ts'
 
-const RECENT_PROOFS = 5
 /** Seconds between two reads of the list of pools, which has one storage word for each. */
 const READ_INTERVAL = 60
 /** Up to this many pools, that list is small enough to read as often as the rows of their table. */
@@ -73,29 +72,7 @@ export function NetworkScreen() {
             <p class="note">{explainDepositLimit(network)} The cover shrinks when producers withdraw their bonds.</p>
           </section>
         )}
-        <section class="card">
-          <table>
-            <caption>Latest balance proofs, in ETH</caption>
-            <TableHead names={['When', 'Staked', '1\u00a0wBondETH']} />
-            <tbody>
-              {store.history.value
-                .slice(-RECENT_PROOFS)
-                .reverse()
-                .map(({ time, totalAssets, totalShares }) => (
-                  <tr key={time}>
-                    <td>
-                      <time dateTime={new Date(time * 1_000).toISOString()}>{formatDateTime(time)}</time>
-                    </td>
-                    <td>{formatFixed(totalAssets, 2)}</td>
-                    <td>{formatFixed(convertToAssets({ totalAssets, totalShares }, 10n ** 18n))}</td>
-                  </tr>
-                ))}
-            </tbody>
-          </table>
-          {store.history.value.length === 0 && (
-            <p class="note">{overview.isWoundDown ? 'None.' : 'None yet. Operators submit one every day or two.'}</p>
-          )}
-        </section>
+        <LatestProofs overview={overview} />
       </div>
     </>
   )

@@ -11,7 +11,7 @@ import { AmountField } from '../components/amount-field.tsx'
 import { Choice } from '../components/choice.tsx'
 import { Landing } from '../components/landing.tsx'
 import { Preview } from '../components/preview.tsx'
-import { formatAmount, formatEstimate } from '../format.ts'
+import { formatAmount, formatEstimate, formatTyped } from '../format.ts'
 import { requestWrapPermit } from '../permit.ts'
 import type { CheckFees } from '../send.ts'
 import { store } from '../state.ts'
@@ -121,7 +121,7 @@ export function Wrap() {
         input={text}
       >
         {direction.value}
-        {typed ? ` ${formatAmount(typed)} ${from}` : ''}
+        {typed ? ` ${formatTyped(typed, inputError)} ${from}` : ''}
       </Action>
     </Landing>
   )

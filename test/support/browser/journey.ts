@@ -31,7 +31,7 @@ export async function runStakerJourney(visit: Visit, user: BaseWallet): Promise<
   await page.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
   await page.getByLabel('Amount').fill('2.5')
   await waitForText('This unwraps wBondETH first.')
-  await button('Request 2.5 ETH').click()
+  await button('Withdraw 2.5 bETH').click()
   await waitForText('Done. Your request is listed under Withdraw.')
 
   const before = (await user.provider?.getBalance(user)) ?? 0n
