@@ -6,6 +6,7 @@ import {
   choice,
   decimal,
   either,
+  type Fields,
   hex,
   integer,
   nullable,
@@ -80,6 +81,45 @@ const COLLECT = object('It is printed even if the command fails with `LEFT_BEHIN
   ),
 })
 
+const TOP_UP = {
+  producerId: PRODUCER_ID,
+  missing: wei('What the bond lacked, and was paid.'),
+  transaction: SENT_OR_NULL,
+}
+
+const EXIT_STATUS = {
+  producerId: PRODUCER_ID,
+  owner: address('The bond’s owner, according to the node.'),
+  status: choice('How far the producer has got.', {
+    active: 'it has not asked to leave',
+    leaving: 'it has asked to leave',
+    gone: 'its bond has been withdrawn',
+  }),
+  bond: wei('What the bond is worth.'),
+  bondUnlocksAt: unixMilliseconds('When the bond unlocks, or would if an active producer left now.'),
+  refusal: nullable(
+    text(
+      'The contract’s error that prevents a withdrawal now, such as `HasNotLeft`, `BondLocked` or `SlashingPauseActive`.',
+    ),
+  ),
+  transaction: SENT_OR_NULL,
+}
+
+const FAILURE = object('The producers that have failed. If there is one, the command ends with `PRODUCERS_FAILED`.', {
+  producerId: PRODUCER_ID,
+  code: text('The error’s code.'),
+  message: text('The error’s message, for people.'),
+})
+
+const declareOneOrSeveral = <F extends Fields>(fields: F) =>
+  either(
+    object('With one `--producer`, or none:', fields),
+    object('With `--all`, or several `--producer`s:', {
+      producers: array(object('The producers that have not failed.', fields)),
+      failures: array(FAILURE),
+    }),
+  )
+
 export const PRODUCER_OUTPUTS = {
   init: object('', {
     producers: array(object('The keys in the data directory.', { operator: OPERATOR, signingKey: SIGNING_KEY })),
@@ -103,11 +143,7 @@ export const PRODUCER_OUTPUTS = {
       }),
     }),
   ),
-  'add-bond': object('', {
-    producerId: PRODUCER_ID,
-    missing: wei('What the bond lacked, and was paid.'),
-    transaction: SENT_OR_NULL,
-  }),
+  'add-bond': declareOneOrSeveral(TOP_UP),
   collect: COLLECT,
   'change-owner': object('It is printed even if the command fails because it has skipped some of the producers.', {
     step: choice('What was asked for.', ['propose', 'accept', 'cancel']),
@@ -124,23 +160,7 @@ export const PRODUCER_OUTPUTS = {
       }),
     ),
   }),
-  leave: object('', {
-    producerId: PRODUCER_ID,
-    owner: address('The bond’s owner, according to the node.'),
-    status: choice('How far the producer has got.', {
-      active: 'it has not asked to leave',
-      leaving: 'it has asked to leave',
-      gone: 'its bond has been withdrawn',
-    }),
-    bond: wei('What the bond is worth.'),
-    bondUnlocksAt: unixMilliseconds('When the bond unlocks, or would if an active producer left now.'),
-    refusal: nullable(
-      text(
-        'The contract’s error that prevents a withdrawal now, such as `HasNotLeft`, `BondLocked` or `SlashingPauseActive`.',
-      ),
-    ),
-    transaction: SENT_OR_NULL,
-  }),
+  leave: declareOneOrSeveral(EXIT_STATUS),
   restore: object('', {
     slot: integer('Everything up to this slot now counts as signed.', 'slot'),
     sourceEpoch: integer('The source of the last attestation that counts as signed.', 'epoch'),

@@ -1,4 +1,5 @@
-import { Command, Option } from 'commander'
+import { lstatSync } from 'node:fs'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { yes } from './confirm.ts'
 import { json, maxGasPrice, parseAddress, printOnly, walletKeyFile, walletPasswordFile } from './flags.ts'
 
@@ -12,9 +13,20 @@ type CommandHelp = {
   readonly example: readonly string[]
 }
 
+/**
+ * Runs before all else, so that an old batch cannot pass for a new one after a failure, or if there is nothing to send.
+ * @throws InvalidArgumentError
+ */
+function assertBatchIsNew(invoked: Command): void {
+  const path: string | undefined = invoked.getOptionValue('safeBatch')
+  if (path !== undefined && lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+    throw new InvalidArgumentError(`${path} already exists: remove it, or choose a different --safe-batch`)
+}
+
 /** Returns a command with its flags and help. The caller adds the action. */
 export function command(name: string, { summary, description = [summary], flags, example }: CommandHelp): Command {
   const created = new Command(name).summary(summary).description(description.join('\n'))
+  created.hook('preAction', assertBatchIsNew)
   for (const flag of flags) created.addOption(flag)
   return created.addHelpText('after', ['', 'Example:', ...example.map((line) => `  ${line}`)].join('\n'))
 }

@@ -55,5 +55,11 @@ export const STAKER_GAS_RESERVE = 1_200_000n
 /** Gas of a producer's registration and of a transfer to a new account, with a margin. */
 export const REGISTRATION_GAS = 3_200_000n
 
+/**
+ * The gas that is shown and allowed for a transaction that cannot be simulated in advance. Without a limit, a lying node
+ * could burn a whole block's gas with it. It leaves room for Glamsterdam's price of new storage (EIP-8037).
+ */
+export const DEPENDENT_GAS = 1_000_000n
+
 /** The default ceiling for the gas price of programs that run unattended, in wei per gas: 30 gwei. */
 export const UNATTENDED_MAX_GAS_PRICE = 30n * 10n ** 9n

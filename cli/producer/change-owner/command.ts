@@ -1,27 +1,30 @@
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
-import { command } from '#cli/support/command.ts'
+import { command, lazyAction } from '#cli/support/command.ts'
 import { confirm, showSummary, yes } from '#cli/support/confirm.ts'
 import {
   json,
   maxGasPrice,
   ownerWallet,
+  type PrintFlags,
   type ProducerFlags,
   parseAddress,
   printOnly,
   producerFlags,
   resolveProducer,
+  safeBatch,
   type TestChainFlag,
   testChain,
 } from '#cli/support/flags.ts'
 import { rewriteCommandName } from '#cli/support/invocation.ts'
-import { printLine, printNote, printResult, printTransaction } from '#cli/support/print.ts'
+import { printLine, printNote, printResult } from '#cli/support/print.ts'
 import { withPassword } from '#cli/support/prompt.ts'
 import { isSetExplicitly } from '#cli/support/settings.ts'
 import type { Address } from '#common/ids.ts'
 import type { KeyFiles } from '#ethereum/keys/wallet.ts'
-import type { ChangeOwnerRequest, Step } from './types.ts'
+import type { ChangeOwnerRequest, Handover, Step } from './types.ts'
 
 type Flags = ProducerFlags &
+  PrintFlags &
   TestChainFlag & {
     readonly accept?: true
     readonly cancel?: true
@@ -65,19 +68,31 @@ function resolveKeyFiles(flags: Flags, invoked: Command): KeyFiles {
   )
 }
 
-async function printTransactions(request: ChangeOwnerRequest, { accept, owner }: Flags): Promise<void> {
+/** The command races a thief, so this comes after all else. */
+async function warnOfKeptProducers(request: ChangeOwnerRequest, handover: Handover): Promise<void> {
+  const { searchKeptProducers } = await import('./kept.ts')
+  printNotes(await searchKeptProducers(request, handover))
+}
+
+async function printTransactions(request: ChangeOwnerRequest, flags: Flags): Promise<void> {
+  const { accept, owner } = flags
   if (accept && owner === undefined)
     throw new InvalidArgumentError('--accept with --print needs the new owner’s address: pass --owner')
 
   const { planForExternalWallet } = await import('./change-owner.ts')
   const { formatAfterAcceptance } = await import('./text.ts')
-  const { calls, warnings, failure } = await planForExternalWallet(request, owner, showSummary)
+  const { printUnsent } = await import('../shared/unsent.ts')
+  const { calls, warnings, failure, handover } = await planForExternalWallet(request, owner, showSummary)
   if (calls.length === 0 && failure === undefined) printNote('There is nothing to send: this step is already done.')
   printNotes(warnings)
   if (accept && owner !== undefined && failure === undefined)
     printNotes(formatAfterAcceptance(request, { address: owner }))
 
-  for (const { call } of calls) printTransaction(call)
+  await printUnsent(
+    flags,
+    calls.map(({ from, call }) => ({ ...call, sender: from })),
+  )
+  await warnOfKeptProducers(request, handover)
   if (failure !== undefined) throw failure
 }
 
@@ -85,7 +100,7 @@ async function sendTransactions(request: ChangeOwnerRequest, files: KeyFiles, fl
   const { changeOwner } = await import('./change-owner.ts')
   const { formatOutcome } = await import('./text.ts')
   const report = flags.json ? printNote : printLine
-  const { sender, producers, warnings, failure } = await changeOwner(request, await withPassword(files), {
+  const { sender, producers, warnings, failure, handover } = await changeOwner(request, await withPassword(files), {
     approve: (summary) => confirm(summary, flags),
     onSent: (producerId, transaction) => report(`Producer ${producerId}: done (transaction ${transaction})`),
   })
@@ -94,6 +109,7 @@ async function sendTransactions(request: ChangeOwnerRequest, files: KeyFiles, fl
 
   const text = formatOutcome(request, { ...files, address: sender }, producers)
   printResult('change-owner', flags, { text, data: { step: request.step.kind, sender, producers } })
+  await warnOfKeptProducers(request, handover)
   if (failure !== undefined) throw failure
 }
 
@@ -101,7 +117,7 @@ export function changeOwnerCommand(): Command {
   return command('change-owner', {
     summary: 'move the bond to a new owner',
     description: [
-      'Moves the bonds of all producers in the data directory, or of --producer, to a new owner.',
+      'Moves the bonds of all producers in the data directory, or of each --producer, to a new owner. It then names any others that the old owner keeps.',
       '',
       'It takes two steps. The owner proposes an address, and that address completes the change with --accept.',
       'Until then, the owner can replace the proposal, or withdraw it with --cancel.',
@@ -118,6 +134,7 @@ export function changeOwnerCommand(): Command {
       testChain(),
       ...ownerWallet(),
       printOnly(),
+      safeBatch(),
       // Unlike in other commands it is no setting, because the saved owner is the old one.
       new Option('--owner <address>', 'with --print: the wallet that will send it').argParser(parseAddress),
       maxGasPrice(),
@@ -131,9 +148,11 @@ export function changeOwnerCommand(): Command {
     ],
   })
     .addArgument(new Argument('[address]', 'the new owner; copy it from the wallet itself').argParser(parseAddress))
-    .action(async (newOwner: Address | undefined, flags: Flags, invoked: Command) => {
-      const request = { ...flags, step: resolveStep(newOwner, flags), producer: resolveProducer(flags, invoked) }
-      if (flags.print) await printTransactions(request, flags)
-      else await sendTransactions(request, resolveKeyFiles(flags, invoked), flags)
-    })
+    .action(lazyAction(async () => run))
+}
+
+async function run(newOwner: Address | undefined, flags: Flags, invoked: Command): Promise<void> {
+  const request = { ...flags, step: resolveStep(newOwner, flags), producer: resolveProducer(flags, invoked) }
+  if (flags.print) await printTransactions(request, flags)
+  else await sendTransactions(request, resolveKeyFiles(flags, invoked), flags)
 }

@@ -4,6 +4,7 @@ import { formatCommand } from '#cli/support/settings.ts'
 import type { Address } from '#common/ids.ts'
 import { formatIds } from '#common/text.ts'
 import { findDescriptor } from '#ethereum/keys/input-file.ts'
+import { formatProducerFlags } from '../shared/attempts.ts'
 import type { ChangeOwnerRequest, ProducerOutcome } from './types.ts'
 
 /** The wallet that the user has named, and so the only owner that we may recommend. */
@@ -42,7 +43,7 @@ export function formatOutcome(
     return [`${prefix}${getAddress(sender.address)} owns ${names}.`, ...formatAfterAcceptance(request, sender)]
   if (step.kind !== 'propose') return [`${prefix}No new owner is proposed for ${names}.`]
 
-  const accept = `openpools change-owner --accept${producer.id === undefined ? '' : ` --producer ${producer.id}`}`
+  const accept = `openpools change-owner --accept ${formatProducerFlags(producer.ids ?? [])}`.trim()
   const address = getAddress(step.newOwner)
   return [
     `${prefix}${address} is ${producers.some(({ result }) => result === 'already done') ? 'already the owner, or proposed as the owner,' : 'proposed as the owner'} of ${names}.`,

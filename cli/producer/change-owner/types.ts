@@ -18,3 +18,6 @@ export type ProducerOutcome = {
   readonly result: 'sent' | 'already done' | 'skipped'
   readonly transaction: Root | null
 }
+
+/** The producers that a step moves, or has moved before, and the accounts that have owned them until now. */
+export type Handover = { readonly oldOwners: readonly Address[]; readonly moved: readonly ProducerId[] }

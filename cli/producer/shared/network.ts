@@ -11,14 +11,7 @@ import {
   type KeysNetwork,
   UnknownNetworkError,
 } from '#operator/signer/network.ts'
-import {
-  type Chain,
-  type ProducerChoice,
-  readOperators,
-  readRegisteredIds,
-  resolveProducerId,
-  withDeployment,
-} from './producer.ts'
+import { type Chain, type ProducerChoice, readOperators, resolveProducerIds, withDeployment } from './producer.ts'
 
 export const NETWORK_FLAGS = '--rpc-url and --registry'
 
@@ -101,24 +94,12 @@ async function findRegistration(dir: string, { rpcUrl, registry }: RegistrationS
 }
 
 /**
- * Returns the id of the chosen producer.
+ * Returns the ids of the chosen producers.
  * @throws AppError NOT_REGISTERED or OTHER_PRODUCER
  * @throws ChainError OTHER_CHAIN if the data directory's keys belong to another network.
  */
-export async function findProducer(chain: Chain, choice: ProducerChoice): Promise<ProducerId> {
+export async function findProducers(chain: Chain, choice: ProducerChoice): Promise<readonly ProducerId[]> {
   const { dataDir } = choice
   if (dataDir !== undefined) await checkDataDirNetwork({ dataDir }, getChainNetwork(chain), NETWORK_FLAGS)
-  return resolveProducerId(chain, choice)
-}
-
-/**
- * Returns the id of the chosen producer or, if the choice has no id, those of all registered producers in its directory.
- * @throws Like `findProducer`.
- */
-export async function findProducers(chain: Chain, choice: ProducerChoice): Promise<readonly ProducerId[]> {
-  const { dataDir, id } = choice
-  if (dataDir === undefined || id !== undefined) return [await findProducer(chain, choice)]
-
-  await checkDataDirNetwork({ dataDir }, getChainNetwork(chain), NETWORK_FLAGS)
-  return readRegisteredIds(dataDir, chain)
+  return resolveProducerIds(chain, choice)
 }

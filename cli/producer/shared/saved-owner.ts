@@ -24,24 +24,33 @@ async function readOwnerships({ read }: Chain, ids: readonly ProducerId[]): Prom
 }
 
 /**
- * Does `compareOwners` for the producers of the data directory.
- * @param only restricts it to this producer. The saved owner says nothing about one that is not in the directory
+ * Returns the producers that the saved owner should own: those of the data directory. None if no owner is saved.
  * @throws KeyFileError, or the execution client's error.
+ */
+export async function readSavedOwnersIds(chain: Chain, saved: SavedOwner): Promise<readonly ProducerId[]> {
+  if (saved.owner === undefined || saved.dataDir === undefined) return []
+  return (await readOperators(saved.dataDir, chain)).flatMap(({ producer }) => producer ?? [])
+}
+
+/**
+ * Does `compareOwners` for the producers of the data directory.
+ * @param only restricts it to these producers. The saved owner says nothing about one that is not in the directory
+ * @throws Like `readSavedOwnersIds`.
  */
 export async function findOwnerChange(
   chain: Chain,
   saved: SavedOwner,
-  only?: ProducerId,
+  only?: readonly ProducerId[],
 ): Promise<OwnerChange | undefined> {
-  if (saved.owner === undefined || saved.dataDir === undefined) return undefined
-
-  const ids = (await readOperators(saved.dataDir, chain)).flatMap(({ producer }) => producer ?? [])
-  const chosen = ids.filter((id) => only === undefined || id === only)
+  const chosen = (await readSavedOwnersIds(chain, saved)).filter((id) => only?.includes(id) ?? true)
   return compareOwners(saved, await readOwnerships(chain, chosen))
 }
 
-/** Prints the result of `findOwnerChange`. Never rejects, because a command with --producer works without the keys. */
-export async function warnIfOwnerChanged(chain: Chain, saved: SavedOwner, only?: ProducerId): Promise<void> {
-  const change = await findOwnerChange(chain, saved, only).catch(() => undefined)
+export function warnOfOwnerChange(change: OwnerChange | undefined): void {
   if (change !== undefined) printNote(rewriteCommandName(formatOwnerChangeWarning(change)))
+}
+
+/** Prints the result of `findOwnerChange`. Never rejects, because a command with --producer works without the keys. */
+export async function warnIfOwnerChanged(chain: Chain, saved: SavedOwner, only?: readonly ProducerId[]): Promise<void> {
+  warnOfOwnerChange(await findOwnerChange(chain, saved, only).catch(() => undefined))
 }

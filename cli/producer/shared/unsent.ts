@@ -1,6 +1,10 @@
-// The checks of a producer's command with --print. They cannot be those of `approvePlan`, because the sender is unknown:
-// any wallet can pay a bond, and the owner may have no ETH yet.
-import { type JsonRpcProvider, toQuantity, ZeroAddress } from 'ethers'
+// What a producer's command does with --print. Its checks cannot be those of `approvePlan`, because the sender is
+// unknown: any wallet can pay a bond, and the owner may have no ETH yet.
+import type { JsonRpcProvider } from 'ethers'
+import type { PrintFlags } from '#cli/support/flags.ts'
+import { printTransaction } from '#cli/support/print.ts'
+import { writeSafeBatch } from '#cli/support/safe-batch.ts'
+import { simulate } from '#cli/support/simulate.ts'
 import { formatError } from '#client/format-error.ts'
 import { isRevert } from '#rpc/revert.ts'
 import type { UnsentTransaction } from './producer.ts'
@@ -9,35 +13,32 @@ import type { UnsentTransaction } from './producer.ts'
 export type Show = (summary: readonly string[]) => void
 
 /**
- * Simulates a transaction that an external wallet will send. A payment is simulated with lent ETH if the client can.
+ * Simulates a transaction that an external wallet will send.
  * @returns The lines to add to the summary: a warning if the client could not simulate it, and otherwise none.
  * @throws The error of ethers if the transaction would revert.
  */
 export async function simulateUnsent(
   provider: JsonRpcProvider,
   from: string,
-  { to, data, value }: UnsentTransaction,
+  transaction: UnsentTransaction,
 ): Promise<readonly string[]> {
-  const call = { from, to, data, value: toQuantity(value) }
-  // Any wallet can pay a bond, and some clients cannot simulate a call from a contract such as a Safe.
-  const withLentEther = [{ ...call, from: ZeroAddress }, 'latest', { [ZeroAddress]: { balance: call.value } }]
-  // Not every client has state overrides. Without one, the simulation still works if `from` has enough ETH.
-  const withOwnEther = [call, 'latest']
-  const attempts = value > 0n ? [withLentEther, withOwnEther] : [withOwnEther]
-  let failure: unknown
-
-  for (const attempt of attempts) {
-    try {
-      await provider.send('eth_call', attempt)
-      return []
-    } catch (error) {
-      if (isRevert(error)) throw error
-      failure = error
-    }
+  try {
+    await simulate(provider, 'eth_call', { ...transaction, from })
+    return []
+  } catch (error) {
+    if (isRevert(error)) throw error
+    return [
+      `Warning: this transaction is unchecked, because its simulation failed (${formatError(error)}).`,
+      'The contracts may refuse it. Do not send it if your wallet predicts a failure, or check it with another --rpc-url.',
+    ]
   }
+}
 
-  return [
-    `Warning: this transaction is unchecked, because its simulation failed (${formatError(failure)}).`,
-    'The contracts may refuse it. Do not send it if your wallet predicts a failure, or check it with another --rpc-url.',
-  ]
+/**
+ * Prints transactions for an external wallet, after writing the file of --safe-batch.
+ * @throws Like `writeSafeBatch`. Nothing is printed then.
+ */
+export async function printUnsent(flags: PrintFlags, transactions: readonly UnsentTransaction[]): Promise<void> {
+  if (flags.safeBatch !== undefined) await writeSafeBatch({ ...flags, path: flags.safeBatch }, transactions)
+  for (const { sender: _, ...transaction } of transactions) printTransaction(transaction)
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { formatExitStatus } from '#cli/producer/leave/exit-status-text.ts'
-import type { ExitStatus } from '#cli/producer/leave/leave.ts'
+import type { ExitStatus } from '#cli/producer/leave/exit-status.ts'
+import { formatExitStatus } from '#cli/producer/leave/text.ts'
 import type { Milliseconds } from '#common/ids.ts'
 import { toAddress, toProducerId } from '#common/parse.ts'
 
