@@ -194,7 +194,8 @@ export async function openLastBalanceProof(
   })
   const completion = logs.find(({ topics }) => topics[0] === completedTopic)
   const calls = logs.filter(({ topics }) => topics[0] === provenTopic).map(toProofCall)
-  if (completion === undefined || !coversAllPools(calls, Number(lastPoolId))) throw createMissingLogsError()
+  if (completion === undefined || !coversAllPools(calls, Number(lastPoolId)))
+    throw createMissingLogsError('the last balance proof')
 
   return {
     time: Number(timestamp),

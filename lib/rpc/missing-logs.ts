@@ -37,9 +37,24 @@ export function lacksLogs(thrown: unknown): boolean {
   return !isAboutState && (code === PRUNED_CODE || PRUNED_MESSAGES.test(String(message)))
 }
 
+const MISSING_LOGS = 'This node does not serve old logs. Use one that keeps them.'
+
+/** Creates the error for a node that refuses old logs. `cause` is its refusal. */
+export const createRefusedLogsError = (cause: unknown): ChainError =>
+  new ChainError('HISTORY_PRUNED', MISSING_LOGS, {}, { cause })
+
 /**
- * Creates the error for logs that contradict the contracts' state.
- * @param cause The node's refusal, if it has refused the logs instead.
+ * Creates the error for an answer without a log that is known to exist, as a pruned node gives it.
+ * @param check names that log
  */
-export const createMissingLogsError = (cause?: unknown): ChainError =>
-  new ChainError('HISTORY_PRUNED', 'This node does not serve old logs. Use one that keeps them.', {}, { cause })
+export const createMissingLogsError = (check: string): ChainError =>
+  new ChainError('HISTORY_PRUNED', MISSING_LOGS, { check })
+
+/**
+ * Creates the error for logs that contradict the contracts' state. A mistake in our replay would look the same.
+ * @param check names what differs, such as "the bonds"
+ */
+export function createContradictionError(check: string): ChainError {
+  const advice = 'Use a node that keeps old logs. If another node fails the same way, report a bug.'
+  return new ChainError('HISTORY_PRUNED', `The node’s logs do not match its state (${check}). ${advice}`, { check })
+}

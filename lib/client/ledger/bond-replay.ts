@@ -1,6 +1,6 @@
 // The ledger of Bonds.sol, without any I/O. A bond is a number of units, and each unit owns an equal part of the
 // ledger's bETH shares. So one producer's shares depend on the events of all of them.
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import { ceilDiv } from './price-replay.ts'
 
 /** The methods throw ChainError HISTORY_PRUNED for an event that cannot follow the earlier ones. */
@@ -19,23 +19,23 @@ export class BondReplay {
   }
 
   add(producer: string, shares: bigint): void {
-    if (this.#units > 0n && this.#shares === 0n) throw createMissingLogsError()
+    if (this.#units > 0n && this.#shares === 0n) throw createContradictionError('a new bond')
     this.#change(producer, this.#units === 0n ? shares : (shares * this.#units) / this.#shares, shares)
   }
 
   penalize(producer: string, shares: bigint): void {
-    if (shares > this.getShares(producer)) throw createMissingLogsError()
+    if (shares > this.getShares(producer)) throw createContradictionError('a penalty')
     if (shares > 0n) this.#change(producer, -ceilDiv(shares * this.#units, this.#shares), -shares)
   }
 
   withdraw(producer: string, shares: bigint): void {
-    if (shares !== this.getShares(producer)) throw createMissingLogsError()
+    if (shares !== this.getShares(producer)) throw createContradictionError('a bond’s withdrawal')
     this.#change(producer, -this.#getUnits(producer), -shares)
   }
 
   /** Takes shares from all bonds. A wipe-out begins a new ledger. */
   coverLoss(shares: bigint, isWipedOut: boolean): void {
-    if (isWipedOut ? shares !== this.#shares : shares > this.#shares) throw createMissingLogsError()
+    if (isWipedOut ? shares !== this.#shares : shares > this.#shares) throw createContradictionError('a shared loss')
     this.#shares -= shares
     if (!isWipedOut) return
 

@@ -1,5 +1,5 @@
 // What every history begins and ends with: the latest state, the balance proofs, and the checks of the node.
-import { isHistoryPruned } from '#rpc/errors.ts'
+import { ChainError } from '#rpc/errors.ts'
 import { findLogTime } from '#rpc/log-time.ts'
 import type { Place } from '#rpc/logs.ts'
 import { sleep } from '#rpc/sleep.ts'
@@ -128,7 +128,7 @@ export async function readChecked<T>(
       await assertCanonical(network, view)
       return result
     } catch (error) {
-      const isContradiction = isHistoryPruned(error) && (error as Error).cause === undefined
+      const isContradiction = error instanceof ChainError && error.data.check !== undefined
       if (!isContradiction) throw error
 
       cache.clear()

@@ -1,6 +1,6 @@
 // Withdrawal requests that change hands. Their rows move no stake, but they tell the books who is owed a request.
 import type { Log } from 'ethers'
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import { readEach } from '../network.ts'
 import { splitIntoPages } from '../network-state.ts'
 import { type Books, isInPeriod } from './books.ts'
@@ -71,7 +71,7 @@ async function readTransfers(books: Books, { account, made, moves }: RequestLogs
   return transfers.map((log) => {
     const [from, to] = [readTopic(log, 1), readTopic(log, 2)]
     const requested = requestedById.get(readTopic(log, 3))
-    if (requested === undefined) throw createMissingLogsError()
+    if (requested === undefined) throw createContradictionError('a received request')
     return from === account
       ? { type: 'request out', log, other: to, requested }
       : { type: 'request in', log, other: from, requested }

@@ -2,7 +2,7 @@
 // proofs that has the place, and checks the result against the later one.
 import type { Log } from 'ethers'
 import { compareLogs, type Place } from '#rpc/logs.ts'
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import type { Price } from '../history.ts'
 import { readEach } from '../network.ts'
 import { type Books, toBlockEnd } from './books.ts'
@@ -91,7 +91,7 @@ function applyChange(books: Books, replay: PriceReplay, log: Log, getTime: (plac
   }
 
   // The dead shares always remain.
-  if (shares >= replay.getTotals(getTime(log)).totalShares) throw createMissingLogsError()
+  if (shares >= replay.getTotals(getTime(log)).totalShares) throw createContradictionError('a burn of shares')
   if (from !== toTopic(network.addresses.withdrawalQueue)) return replay.burn(getTime(log), shares) === amount
 
   replay.pay(getTime(log), shares, amount)
@@ -108,7 +108,8 @@ function checkEnd({ latest }: Books, { end }: Interval, replayed: Totals): boole
   const profit = end === undefined ? 0n : BigInt.asIntN(256, readWord(end.booked, 0)) - readWord(end.booked, 1)
   const reserve = replayed.reserve + profit
   const hasSameSum = replayed.totalAssets + reserve === actual.totalAssets + actual.reserve
-  if (replayed.totalShares !== actual.totalShares || !hasSameSum) throw createMissingLogsError()
+  if (replayed.totalShares !== actual.totalShares || !hasSameSum)
+    throw createContradictionError('the totals at a proof')
 
   // A loss takes the reserve first.
   return actual.reserve === (reserve > 0n ? reserve : 0n)

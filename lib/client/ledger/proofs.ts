@@ -1,7 +1,7 @@
 // The balance proofs and the wind-down: the points from which the share price is known.
 import type { Log } from 'ethers'
 import { compareLogs } from '#rpc/logs.ts'
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import type { Network } from '../network.ts'
 import type { LogSource } from './source.ts'
 import { readTopic, readWord } from './topics.ts'
@@ -39,7 +39,7 @@ export function toMilestones({ topics }: LogSource, logs: readonly Log[], state:
   const proofs = completions.map((completed, index) => {
     const booked = bookings[index]
     if (booked?.transactionHash !== completed.transactionHash || compareLogs(booked, completed) > 0)
-      throw createMissingLogsError()
+      throw createContradictionError('a proof’s booking')
     return { booked, completed }
   })
 
@@ -50,6 +50,6 @@ export function toMilestones({ topics }: LogSource, logs: readonly Log[], state:
     BigInt(completions.filter((log) => readWord(log, 3) === 0n).length) === state.historyLength &&
     (last === undefined ? 0n : BigInt(readTopic(last, 1))) === state.lastProvenSnapshotId &&
     (declared !== undefined) === state.isWoundDown
-  if (!isComplete) throw createMissingLogsError()
+  if (!isComplete) throw createContradictionError('the number of proofs')
   return { proofs, declared }
 }

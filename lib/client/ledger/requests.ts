@@ -2,7 +2,7 @@
 // the request has left that account's stake, so no balance shows the loss. Amounts are in wei.
 import type { Log } from 'ethers'
 import { compareLogs } from '#rpc/logs.ts'
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import { readEach } from '../network.ts'
 import { splitIntoPages } from '../network-state.ts'
 import { computeExitFee, convertToAssets } from '../queries.ts'
@@ -106,7 +106,8 @@ function listClaims({ source }: Books, account: string, request: Request): reado
  */
 async function readState({ view }: Books, { id, payments, claims }: Request) {
   const state = await view.read('withdrawalQueue', 'request', BigInt(id))
-  if (state.claimable !== sumAmounts(payments) - sumAmounts(claims)) throw createMissingLogsError()
+  if (state.claimable !== sumAmounts(payments) - sumAmounts(claims))
+    throw createContradictionError('a request’s payments')
   return state
 }
 
@@ -119,7 +120,7 @@ async function readUnpaidValue(books: Books, request: Request, made: Log, nextId
   const { shares, value } = isUntouched
     ? { shares: readWord(made, 0), value: readWord(made, 1) }
     : await readState(books, request)
-  if (shares === 0n) throw createMissingLogsError()
+  if (shares === 0n) throw createContradictionError('a waiting request')
 
   const worth = deductExitFee(books, convertToAssets(books.latest, shares))
   return worth < value ? worth : value

@@ -1,7 +1,7 @@
 import { type Log, ZeroHash } from 'ethers'
 import { findLogTime } from '#rpc/log-time.ts'
 import { type BlockRange, compareLogs, mergeRanges, type Place } from '#rpc/logs.ts'
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import { ClientError } from '../errors.ts'
 import type { Header, LogCache, LogFilter } from '../log-cache.ts'
 import { type BlockView, type Network, readEach } from '../network.ts'
@@ -82,7 +82,7 @@ export class LogSource {
    */
   getNear(log: Log, distance: number, topic: string): Log {
     const near = this.findNear(log, distance, topic)
-    if (near === undefined) throw createMissingLogsError()
+    if (near === undefined) throw createContradictionError('the logs of a transaction')
     return near
   }
 

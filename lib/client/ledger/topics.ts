@@ -1,7 +1,7 @@
 // The events that the ledger reads. It takes their values as raw words, because the decoder of ethers would need
 // seconds for a busy account.
 import { getAddress, type Log, toBeHex, zeroPadValue } from 'ethers'
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import { getEventTopic } from '../events.ts'
 
 /** Returns the first topic of each event. The comments list its other topics, and then its words. */
@@ -59,13 +59,13 @@ export const toAddress = (topic: string): string => getAddress(`0x${topic.slice(
 /** @throws ChainError HISTORY_PRUNED if the log has no such topic. */
 export function readTopic(log: Log, position: number): string {
   const topic = log.topics[position]
-  if (topic === undefined) throw createMissingLogsError()
+  if (topic === undefined) throw createContradictionError('a log’s topics')
   return topic
 }
 
 /** @throws ChainError HISTORY_PRUNED if the log's data has no such word. */
 export function readWord({ data }: Log, position: number): bigint {
   const digits = data.slice(2 + 64 * position, 66 + 64 * position)
-  if (digits.length < 64) throw createMissingLogsError()
+  if (digits.length < 64) throw createContradictionError('a log’s data')
   return BigInt(`0x${digits}`)
 }

@@ -1,7 +1,7 @@
 // The validators' balance in a balance proof. It caps the release of the reserve, but no log has it.
 import type { Log } from 'ethers'
 import { compareLogs, type Place } from '#rpc/logs.ts'
-import { createMissingLogsError } from '#rpc/missing-logs.ts'
+import { createContradictionError } from '#rpc/missing-logs.ts'
 import { getPackedPools } from '../pool-lifecycle.ts'
 import { type Books, toBlockEnd } from './books.ts'
 import type { Proof } from './proofs.ts'
@@ -23,14 +23,14 @@ async function readDeposits({ network, view, source }: Books): Promise<readonly 
     const poolId = Number(readTopic(log, 1))
     const deposit = deposits.get(poolId)
     if (log.topics[0] === poolDeposited) deposits.set(poolId, { log, amount: readWord(log, 2) })
-    else if (deposit === undefined) throw createMissingLogsError()
+    else if (deposit === undefined) throw createContradictionError('a pool’s report')
     else deposit.report ??= log
   }
 
   for (const { id, stage } of pools.filter(({ deposited }) => deposited > 0n)) {
     const deposit = deposits.get(id)
     if (deposit === undefined || (deposit.report === undefined) !== (stage === 'deposited'))
-      throw createMissingLogsError()
+      throw createContradictionError('a pool’s stage')
   }
 
   return [...deposits.values()]
@@ -40,7 +40,7 @@ async function readDeposits({ network, view, source }: Books): Promise<readonly 
 async function findSnapshotLog({ network, source }: Books, idTopic: string, blockNumber: number): Promise<Place> {
   const filter = { address: [network.addresses.accounting], topics: [source.topics.snapshot, idTopic] }
   const [log] = await source.read(filter, [{ from: blockNumber, to: blockNumber }])
-  if (log === undefined) throw createMissingLogsError()
+  if (log === undefined) throw createContradictionError('a snapshot')
   return log
 }
 
