@@ -5,7 +5,7 @@ import { readEach } from '../network.ts'
 import { splitIntoPages } from '../network-state.ts'
 import { type Books, isInPeriod } from './books.ts'
 import { IDS_PER_FILTER, type RequestLogs } from './requests.ts'
-import { readTopic, readWord, toAddress, toTopic, ZERO_TOPIC } from './topics.ts'
+import { readMove, readRequested, readTransfer, toAddress, toTopic, ZERO_TOPIC } from './topics.ts'
 import type { AccountEntry } from './transfers.ts'
 
 type Handover = {
@@ -24,7 +24,7 @@ const toEntry = ({ type, log, other, requested }: Handover): AccountEntry => ({
     type,
     transaction: log.transactionHash,
     counterparty: toAddress(other),
-    request: readWord(requested, 1),
+    request: readRequested(requested).value,
   }),
 })
 
@@ -35,9 +35,9 @@ const toEntry = ({ type, log, other, requested }: Handover): AccountEntry => ({
 async function readGifts(books: Books, { made, moves }: RequestLogs): Promise<readonly Handover[]> {
   const { network, source } = books
   const { transfer, requested } = source.topics
-  const ownIds = new Set(made.map((log) => readTopic(log, 1)))
+  const ownIds = new Set(made.map((log) => readRequested(log).id))
   const mints = moves.filter(
-    (log) => isInPeriod(books, log) && readTopic(log, 1) === ZERO_TOPIC && !ownIds.has(readTopic(log, 3)),
+    (log) => isInPeriod(books, log) && readMove(log).from === ZERO_TOPIC && !ownIds.has(readMove(log).id),
   )
 
   // Only the transfer of bETH names the maker.
@@ -46,7 +46,7 @@ async function readGifts(books: Books, { made, moves }: RequestLogs): Promise<re
   return mints.map((log) => ({
     type: 'request in',
     log,
-    other: readTopic(source.getNear(log, -3, transfer), 1),
+    other: readTransfer(source.getNear(log, -3, transfer)).from,
     requested: source.getNear(log, -1, requested),
   }))
 }
@@ -55,22 +55,22 @@ async function readGifts(books: Books, { made, moves }: RequestLogs): Promise<re
 async function readTransfers(books: Books, { account, made, moves }: RequestLogs): Promise<readonly Handover[]> {
   const { network, source } = books
   const transfers = moves.filter((log) => {
-    const [from, to] = [readTopic(log, 1), readTopic(log, 2)]
+    const { from, to } = readMove(log)
     return isInPeriod(books, log) && from !== to && from !== ZERO_TOPIC && to !== ZERO_TOPIC
   })
 
-  const requestedById = new Map(made.map((log) => [readTopic(log, 1), log]))
-  const unknownIds = [...new Set(transfers.map((log) => readTopic(log, 3)))].filter((id) => !requestedById.has(id))
+  const requestedById = new Map(made.map((log) => [readRequested(log).id, log]))
+  const unknownIds = [...new Set(transfers.map((log) => readMove(log).id))].filter((id) => !requestedById.has(id))
   const pages = await readEach(splitIntoPages(unknownIds, IDS_PER_FILTER), (ids) =>
     source.read({ address: [network.addresses.withdrawalQueue], topics: [source.topics.requested, [...ids]] }, [
       source.getRange(undefined, books.closing),
     ]),
   )
-  for (const log of pages.flat()) requestedById.set(readTopic(log, 1), log)
+  for (const log of pages.flat()) requestedById.set(readRequested(log).id, log)
 
   return transfers.map((log) => {
-    const [from, to] = [readTopic(log, 1), readTopic(log, 2)]
-    const requested = requestedById.get(readTopic(log, 3))
+    const { from, to } = readMove(log)
+    const requested = requestedById.get(readMove(log).id)
     if (requested === undefined) throw createContradictionError('a received request')
     return from === account
       ? { type: 'request out', log, other: to, requested }
@@ -85,7 +85,7 @@ async function readTransfers(books: Books, { account, made, moves }: RequestLogs
  */
 export async function explainHandovers(books: Books, logs: RequestLogs): Promise<readonly AccountEntry[]> {
   const madeForOthers = logs.made
-    .map((log): Handover => ({ type: 'request out', log, other: readTopic(log, 2), requested: log }))
+    .map((log): Handover => ({ type: 'request out', log, other: readRequested(log).owner, requested: log }))
     .filter(({ other }) => other !== logs.account)
   const [gifts, transfers] = await Promise.all([readGifts(books, logs), readTransfers(books, logs)])
   return [...madeForOthers, ...gifts, ...transfers].map(toEntry)

@@ -3,7 +3,7 @@ import type { BlockView, Network } from '../network.ts'
 import { convertToAssets } from '../queries.ts'
 import { openBooks, readChecked } from './books.ts'
 import { readPrices } from './prices.ts'
-import { readWord } from './topics.ts'
+import { readPenalized } from './topics.ts'
 
 /** Why bonds are penalized, in the order of `IProducers.Fault`. */
 const FAULTS = [
@@ -36,8 +36,8 @@ export async function getPenalties(network: Network, view: BlockView, producerId
     const getTime = await reader.source.readTimes(logs)
     return logs.toReversed().map((log) => ({
       time: getTime(log),
-      reason: FAULTS[Number(readWord(log, 0))] ?? 'broke a rule that this page does not know',
-      amount: convertToAssets(getPrice(log), readWord(log, 1)),
+      reason: FAULTS[readPenalized(log).fault] ?? 'broke a rule that this page does not know',
+      amount: convertToAssets(getPrice(log), readPenalized(log).shares),
     }))
   })
 }

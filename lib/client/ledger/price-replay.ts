@@ -42,6 +42,7 @@ export class PriceReplay {
   }
 
   getTotals(time: number): Totals {
+    // BondEther._released: min(reserve, rate × seconds / secondsPerEpoch)
     const flowed = (this.#rate * BigInt(time - this.#since)) / BigInt(this.#network.secondsPerEpoch)
     const released = min(this.#reserve, flowed)
     return { totalAssets: this.#assets + released, totalShares: this.#shares, reserve: this.#reserve - released }
@@ -84,6 +85,7 @@ export class PriceReplay {
   }
 
   #setRate(): void {
+    // BondEther._setRate: min(⌈reserve / releaseTime⌉, min(proven, assets) × maxGrowth / 1,000,000)
     const { releaseTime, maxGrowth } = this.#network.parameters
     this.#rate = min(ceilDiv(this.#reserve, releaseTime), (min(this.#proven, this.#assets) * maxGrowth) / PPM)
   }

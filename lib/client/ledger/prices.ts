@@ -8,7 +8,7 @@ import { readEach } from '../network.ts'
 import { type Books, toBlockEnd } from './books.ts'
 import { PriceReplay, type ReplayStart, type Totals } from './price-replay.ts'
 import type { Proof } from './proofs.ts'
-import { readTopic, readWord, toTopic, ZERO_TOPIC } from './topics.ts'
+import { readBooked, readSharesTransfer, readTransfer, toTopic, ZERO_TOPIC } from './topics.ts'
 import { createProvenReader } from './validators.ts'
 
 /** The time from one proof's booking to the next. The first has no `start`, and the latest no `end`. */
@@ -40,12 +40,6 @@ function countProofsBefore({ proofs }: Books, place: Place): number {
   return low
 }
 
-const readBookedTotals = (booked: Log): Totals => ({
-  totalAssets: readWord(booked, 2),
-  reserve: readWord(booked, 3),
-  totalShares: readWord(booked, 4),
-})
-
 /** Returns the intervals that have these places, with their changes. */
 async function readIntervals(books: Books, places: readonly Place[]): Promise<readonly Interval[]> {
   const { network, source, proofs, declared } = books
@@ -72,7 +66,10 @@ async function readIntervals(books: Books, places: readonly Place[]): Promise<re
   return [...intervals.values()]
 }
 
-/** Applies a mint, a burn or the wind-down. Returns false if the log shows another price than the replay has. */
+/**
+ * Applies a mint, a burn or the wind-down. Returns false if the log shows another price than the replay has.
+ * `BondEther._mintShares`, `StakingPool._burnFrom` and `payRequests` emit `Transfer`, and then `SharesTransferred`.
+ */
 function applyChange(books: Books, replay: PriceReplay, log: Log, getTime: (place: Place) => number): boolean {
   const { network, source, declared } = books
 
@@ -81,9 +78,8 @@ function applyChange(books: Books, replay: PriceReplay, log: Log, getTime: (plac
     return true
   }
 
-  const from = readTopic(log, 1)
-  const amount = readWord(log, 0)
-  const shares = readWord(source.getNear(log, 1, source.topics.shares), 0)
+  const { from, value: amount } = readTransfer(log)
+  const { shares } = readSharesTransfer(source.getNear(log, 1, source.topics.shares))
 
   if (from === ZERO_TOPIC) {
     replay.mint(amount, shares)
@@ -103,10 +99,9 @@ function applyChange(books: Books, replay: PriceReplay, log: Log, getTime: (plac
  * @throws ChainError HISTORY_PRUNED if anything else differs.
  */
 function checkEnd({ latest }: Books, { end }: Interval, replayed: Totals): boolean {
-  const actual = end === undefined ? latest : readBookedTotals(end.booked)
-  // The replay has the fee already, because that is a mint.
-  const profit = end === undefined ? 0n : BigInt.asIntN(256, readWord(end.booked, 0)) - readWord(end.booked, 1)
-  const reserve = replayed.reserve + profit
+  const actual = end === undefined ? { ...latest, profit: 0n, fee: 0n } : readBooked(end.booked)
+  // StakingPool.bookProfit: reserve += profit − fee. The replay has the fee already, because that is a mint.
+  const reserve = replayed.reserve + actual.profit - actual.fee
   const hasSameSum = replayed.totalAssets + reserve === actual.totalAssets + actual.reserve
   if (replayed.totalShares !== actual.totalShares || !hasSameSum)
     throw createContradictionError('the totals at a proof')
@@ -138,7 +133,7 @@ export async function readPrices(books: Books, places: readonly Place[]): Promis
 
   async function readStart({ start }: Interval): Promise<ReplayStart> {
     if (start === undefined) return { totalAssets: 0n, totalShares: 0n, reserve: 0n, proven: 0n, time: 0 }
-    return { ...readBookedTotals(start.booked), proven: await readProven(start), time: getTime(start.booked) }
+    return { ...readBooked(start.booked), proven: await readProven(start), time: getTime(start.booked) }
   }
 
   const prices = new Map<Place, Price>()

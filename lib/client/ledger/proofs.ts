@@ -4,7 +4,7 @@ import { compareLogs } from '#rpc/logs.ts'
 import { createContradictionError } from '#rpc/missing-logs.ts'
 import type { Network } from '../network.ts'
 import type { LogSource } from './source.ts'
-import { readTopic, readWord } from './topics.ts'
+import { readProof } from './topics.ts'
 
 /** A balance proof books its result, then pays requests, and then completes. */
 export type Proof = { readonly booked: Log; readonly completed: Log }
@@ -47,8 +47,8 @@ export function toMilestones({ topics }: LogSource, logs: readonly Log[], state:
   const isComplete =
     bookings.length === completions.length &&
     // The contract's history leaves out the proofs of a slashing pause.
-    BigInt(completions.filter((log) => readWord(log, 3) === 0n).length) === state.historyLength &&
-    (last === undefined ? 0n : BigInt(readTopic(last, 1))) === state.lastProvenSnapshotId &&
+    BigInt(completions.filter((log) => !readProof(log).isSlashingPaused).length) === state.historyLength &&
+    (last === undefined ? 0n : BigInt(readProof(last).snapshot)) === state.lastProvenSnapshotId &&
     (declared !== undefined) === state.isWoundDown
   if (!isComplete) throw createContradictionError('the number of proofs')
   return { proofs, declared }

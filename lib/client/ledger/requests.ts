@@ -7,7 +7,16 @@ import { readEach } from '../network.ts'
 import { splitIntoPages } from '../network-state.ts'
 import { computeExitFee, convertToAssets } from '../queries.ts'
 import { type Books, isInPeriod, toBlockEnd } from './books.ts'
-import { readTopic, readWord, toAddress, toTopic, ZERO_TOPIC } from './topics.ts'
+import {
+  readClaimed,
+  readPaid,
+  readRequested,
+  readTopic,
+  readTransfer,
+  toAddress,
+  toTopic,
+  ZERO_TOPIC,
+} from './topics.ts'
 import type { AccountEntry } from './transfers.ts'
 
 /** geth allows 1,000 alternatives for a topic. */
@@ -37,7 +46,8 @@ export type RequestLogs = {
   readonly moves: readonly Log[]
 }
 
-const sumAmounts = (logs: readonly Log[]): bigint => logs.reduce((sum, log) => sum + readWord(log, 0), 0n)
+const sumPayments = (logs: readonly Log[]): bigint => logs.reduce((sum, log) => sum + readPaid(log).amount, 0n)
+const sumClaims = (logs: readonly Log[]): bigint => logs.reduce((sum, log) => sum + readClaimed(log).amount, 0n)
 
 /** Returns the log with which the account has closed a request. Nothing happens to the request after that. */
 const findBurn = ({ moves }: Request): Log | undefined => moves.find(({ topics }) => topics[2] === ZERO_TOPIC)
@@ -77,6 +87,7 @@ async function readRequests(books: Books, { made, moves }: RequestLogs): Promise
   return requests
 }
 
+/** After the token's burn, `WithdrawalQueue._settle` emits `WithdrawalClaimed`, and `reclaimShares` `WithdrawalReturned`. */
 function listClaims({ source }: Books, account: string, request: Request): readonly AccountEntry[] {
   const burn = findBurn(request)
   if (burn !== undefined && !source.findNear(burn, 1, source.topics.returned))
@@ -87,15 +98,15 @@ function listClaims({ source }: Books, account: string, request: Request): reado
     request.moves.findLast((move) => move !== burn && compareLogs(move, claim) < 0)?.topics[2]
 
   return request.claims
-    .filter((log) => readWord(log, 0) > 0n && findOwner(log) === account)
+    .filter((log) => readClaimed(log).amount > 0n && findOwner(log) === account)
     .map((log) => ({
       place: log,
       change: 0n,
       toEvent: () => ({
         type: 'withdrawal claim',
-        claimed: readWord(log, 0),
+        claimed: readClaimed(log).amount,
         transaction: log.transactionHash,
-        counterparty: toAddress(readTopic(log, 2)),
+        counterparty: toAddress(readClaimed(log).receiver),
       }),
     }))
 }
@@ -106,7 +117,7 @@ function listClaims({ source }: Books, account: string, request: Request): reado
  */
 async function readState({ view }: Books, { id, payments, claims }: Request) {
   const state = await view.read('withdrawalQueue', 'request', BigInt(id))
-  if (state.claimable !== sumAmounts(payments) - sumAmounts(claims))
+  if (state.claimable !== sumPayments(payments) - sumClaims(claims))
     throw createContradictionError('a request’s payments')
   return state
 }
@@ -117,9 +128,7 @@ const deductExitFee = ({ network }: Books, amount: bigint): bigint => amount - c
 async function readUnpaidValue(books: Books, request: Request, made: Log, nextId: bigint): Promise<bigint> {
   // Until a wind-down, only the head of the queue can differ from when it was made.
   const isUntouched = BigInt(request.id) > nextId && !books.latest.isWoundDown
-  const { shares, value } = isUntouched
-    ? { shares: readWord(made, 0), value: readWord(made, 1) }
-    : await readState(books, request)
+  const { shares, value } = isUntouched ? readRequested(made) : await readState(books, request)
   if (shares === 0n) throw createContradictionError('a waiting request')
 
   const worth = deductExitFee(books, convertToAssets(books.latest, shares))
@@ -133,22 +142,25 @@ type LossParameters = {
   readonly readNextId: () => Promise<bigint>
 }
 
-/** Returns what a request has lost while it waited, or gained by a reversal. */
+/**
+ * Returns what a request has lost while it waited, or gained by a reversal.
+ * `WithdrawalQueue.reclaimShares` emits `WithdrawalReturned`, and then bETH's `Transfer`.
+ */
 async function findLoss(books: Books, { account, request, made, readNextId }: LossParameters): Promise<AccountEntry[]> {
   const { view, source } = books
   const { payments, claims, reversal } = request
-  const end = payments.find((log) => readWord(log, 1) === 1n) ?? reversal
-  const paid = sumAmounts(payments)
+  const end = payments.find((log) => readPaid(log).isLast) ?? reversal
+  const paid = sumPayments(payments)
   const place = end ?? toBlockEnd(view.block.number)
-  let loss = readWord(made, 1) - paid
+  let loss = readRequested(made).value - paid
 
   // The state is read in any period: a payment that the node has left out may belong to this one.
   if (end === undefined) loss -= await readUnpaidValue(books, request, made, await readNextId())
   else if (!isInPeriod(books, end)) return []
-  else if (loss > 0n && paid !== sumAmounts(claims)) await readState(books, request)
+  else if (loss > 0n && paid !== sumClaims(claims)) await readState(books, request)
 
   if (reversal !== undefined)
-    loss -= deductExitFee(books, readWord(source.getNear(reversal, 1, source.topics.transfer), 0))
+    loss -= deductExitFee(books, readTransfer(source.getNear(reversal, 1, source.topics.transfer)).value)
 
   // The gain of a request that someone else has reversed is theirs.
   if (loss === 0n || (loss < 0n && reversal?.topics[2] !== account)) return []

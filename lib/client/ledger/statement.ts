@@ -6,7 +6,7 @@ import { convertToAssets } from '../queries.ts'
 import { type Books, isInPeriod, toBlockEnd } from './books.ts'
 import { readPrices } from './prices.ts'
 import type { Dated } from './rows.ts'
-import { readWord } from './topics.ts'
+import { readProof } from './topics.ts'
 
 /** A change of the shares that an account or a bond holds. */
 type Movement = { readonly place: Place; readonly shares: bigint }
@@ -51,7 +51,7 @@ function listCheckpoints(books: Books, movements: readonly Movement[]): readonly
     .filter(({ completed }) => isInPeriod(books, completed))
     .map(({ completed }) => ({
       place: completed,
-      price: { totalAssets: readWord(completed, 1), totalShares: readWord(completed, 2) },
+      price: readProof(completed),
     }))
   if (declared !== undefined && isInPeriod(books, declared)) points.push({ place: toBlockEnd(declared.blockNumber) })
 

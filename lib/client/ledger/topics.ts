@@ -4,48 +4,28 @@ import { getAddress, type Log, toBeHex, zeroPadValue } from 'ethers'
 import { createContradictionError } from '#rpc/missing-logs.ts'
 import { getEventTopic } from '../events.ts'
 
-/** Returns the first topic of each event. The comments list its other topics, and then its words. */
+/** Returns the first topic of each event. */
 export const listTopics = () => ({
-  /** from, to; value. wBondETH's has shares, and a request's token has its id as a third topic. */
   transfer: getEventTopic('stakingPool', 'Transfer'),
-  /** from, to; shares. It follows each `transfer` of bETH. */
   shares: getEventTopic('stakingPool', 'SharesTransferred'),
-  /** profit, fee, total assets, reserve, total shares */
   booked: getEventTopic('stakingPool', 'ProfitBooked'),
-  /** snapshot */
   snapshot: getEventTopic('accounting', 'SnapshotTaken'),
-  /** snapshot; proven assets, total assets, total shares, whether a slashing pause is active */
   proof: getEventTopic('accounting', 'BalanceProofCompleted'),
-  /** sender, owner; assets, shares */
   wrapped: getEventTopic('wrappedBondEther', 'Deposit'),
-  /** sender, receiver, owner; assets, shares */
   unwrapped: getEventTopic('wrappedBondEther', 'Withdraw'),
-  /** request, owner; shares, value */
   requested: getEventTopic('withdrawalQueue', 'WithdrawalRequested'),
-  /** request; payment, whether it is the last */
   paid: getEventTopic('withdrawalQueue', 'WithdrawalPaid'),
-  /** request, receiver; amount */
   claimed: getEventTopic('withdrawalQueue', 'WithdrawalClaimed'),
-  /** request, owner; shares */
   returned: getEventTopic('withdrawalQueue', 'WithdrawalReturned'),
   declared: getEventTopic('windDown', 'Declared'),
-  /** owner; amount */
   redeemed: getEventTopic('windDown', 'Redeemed'),
-  /** keeper; shares */
   upkeep: getEventTopic('payroll', 'UpkeepClaimed'),
-  /** producer, owner; shares, CDT */
   pay: getEventTopic('payroll', 'PayClaimed'),
-  /** producer; shares */
   bondAdded: getEventTopic('producers', 'BondAdded'),
-  /** producer; fault, shares, the reporter's part */
   penalized: getEventTopic('producers', 'BondPenalized'),
-  /** shares, whether the bonds are wiped out */
   covered: getEventTopic('producers', 'LossCovered'),
-  /** producer, owner; shares */
   bondWithdrawn: getEventTopic('producers', 'BondWithdrawn'),
-  /** pool; the key's offset, the tweak, wei */
   poolDeposited: getEventTopic('pools', 'PoolDeposited'),
-  /** pool */
   poolReported: getEventTopic('pools', 'PoolReported'),
 })
 
@@ -64,8 +44,73 @@ export function readTopic(log: Log, position: number): string {
 }
 
 /** @throws ChainError HISTORY_PRUNED if the log's data has no such word. */
-export function readWord({ data }: Log, position: number): bigint {
+function readWord({ data }: Log, position: number): bigint {
   const digits = data.slice(2 + 64 * position, 66 + 64 * position)
   if (digits.length < 64) throw createContradictionError('a log’s data')
   return BigInt(`0x${digits}`)
 }
+
+// The readers give accounts and ids as topics, and amounts in wei or in shares.
+
+/** `Transfer` of bETH, whose `value` is in wei, or of wBondETH, whose `value` is in shares. */
+export const readTransfer = (log: Log) => ({ from: readTopic(log, 1), to: readTopic(log, 2), value: readWord(log, 0) })
+
+/** `Transfer` of a request's token. */
+export const readMove = (log: Log) => ({ from: readTopic(log, 1), to: readTopic(log, 2), id: readTopic(log, 3) })
+
+/** `SharesTransferred`, which follows each `Transfer` of bETH. */
+export const readSharesTransfer = (log: Log) => ({ shares: readWord(log, 0) })
+
+export const readBooked = (log: Log) => ({
+  profit: BigInt.asIntN(256, readWord(log, 0)),
+  fee: readWord(log, 1),
+  totalAssets: readWord(log, 2),
+  reserve: readWord(log, 3),
+  totalShares: readWord(log, 4),
+})
+
+export const readProof = (log: Log) => ({
+  snapshot: readTopic(log, 1),
+  provenAssets: readWord(log, 0),
+  totalAssets: readWord(log, 1),
+  totalShares: readWord(log, 2),
+  isSlashingPaused: readWord(log, 3) !== 0n,
+})
+
+export const readWrapped = (log: Log) => ({
+  sender: readTopic(log, 1),
+  owner: readTopic(log, 2),
+  assets: readWord(log, 0),
+})
+
+export const readUnwrapped = (log: Log) => ({ owner: readTopic(log, 3) })
+
+/** `value` is after the exit fee. */
+export const readRequested = (log: Log) => ({
+  id: readTopic(log, 1),
+  owner: readTopic(log, 2),
+  shares: readWord(log, 0),
+  value: readWord(log, 1),
+})
+
+export const readPaid = (log: Log) => ({ amount: readWord(log, 0), isLast: readWord(log, 1) === 1n })
+
+export const readClaimed = (log: Log) => ({ receiver: readTopic(log, 2), amount: readWord(log, 0) })
+
+export const readRedeemed = (log: Log) => ({ amount: readWord(log, 0) })
+
+export const readPay = (log: Log) => ({ cdt: readWord(log, 1) })
+
+/** `BondAdded` or `BondWithdrawn`. */
+export const readBondChange = (log: Log) => ({ producer: readTopic(log, 1), shares: readWord(log, 0) })
+
+/** `fault` is a position in `IProducers.Fault`. */
+export const readPenalized = (log: Log) => ({
+  producer: readTopic(log, 1),
+  fault: Number(readWord(log, 0)),
+  shares: readWord(log, 1),
+})
+
+export const readCovered = (log: Log) => ({ shares: readWord(log, 0), isWipedOut: readWord(log, 1) === 1n })
+
+export const readPoolDeposited = (log: Log) => ({ amount: readWord(log, 2) })

@@ -5,7 +5,16 @@ import { computeExitFee } from '../queries.ts'
 import type { Books } from './books.ts'
 import type { AccountEvent, PlainStakeType } from './rows.ts'
 import type { Entry } from './statement.ts'
-import { readTopic, readWord, toAddress, toTopic, ZERO_TOPIC } from './topics.ts'
+import {
+  readRequested,
+  readSharesTransfer,
+  readTransfer,
+  readUnwrapped,
+  readWrapped,
+  toAddress,
+  toTopic,
+  ZERO_TOPIC,
+} from './topics.ts'
 
 export type AccountEntry = Entry<AccountEvent>
 
@@ -18,7 +27,10 @@ export type Transfer = {
   readonly other: string
 }
 
-/** Returns the transfers of a token among an account's logs. `account` is a topic. */
+/**
+ * Returns the transfers of a token among an account's logs. `account` is a topic.
+ * `BondEther._move` emits `Transfer`, and then `SharesTransferred`.
+ */
 export function listTransfers(books: Books, account: string, logs: readonly Log[], token: string): readonly Transfer[] {
   const { network, source } = books
   const isBondEther = token === network.addresses.stakingPool
@@ -28,8 +40,8 @@ export function listTransfers(books: Books, account: string, logs: readonly Log[
       .filter(({ address, topics }) => address === token && topics[0] === source.topics.transfer)
       .filter(({ topics }) => topics[1] !== topics[2])
       .map((log) => {
-        const shares = readWord(isBondEther ? source.getNear(log, 1, source.topics.shares) : log, 0)
-        const [from, to] = [readTopic(log, 1), readTopic(log, 2)]
+        const { from, to, value } = readTransfer(log)
+        const shares = isBondEther ? readSharesTransfer(source.getNear(log, 1, source.topics.shares)).shares : value
         return from === account ? { log, shares: -shares, other: to } : { log, shares, other: from }
       })
       // Anyone can log a transfer of nothing from or to any account.
@@ -54,11 +66,17 @@ const toTransferEntry = ({ log, shares }: Transfer, other: string, change: Accou
   }),
 })
 
-/** Returns the entry for bETH that has left an account. Wrapping for itself has none. */
+/**
+ * Returns the entry for bETH that has left an account. Wrapping for itself has none. After bETH's `Transfer` and
+ * `SharesTransferred`:
+ * - `WithdrawalQueue._request` emits `WithdrawalRequested`.
+ * - `WindDown.redeem` emits `Redeemed`.
+ * - `WrappedBondEther._deposit` emits wBondETH's `Transfer` and `Deposit`.
+ */
 function explainOutflow({ network, source }: Books, account: string, transfer: Transfer): AccountEntry | undefined {
   const { addresses } = network
   const { log, other } = transfer
-  const amount = readWord(log, 0)
+  const amount = readTransfer(log).value
 
   if (other === toTopic(addresses.withdrawalQueue)) {
     const event = {
@@ -66,7 +84,7 @@ function explainOutflow({ network, source }: Books, account: string, transfer: T
       stakeChange: -amount,
       exitFee: computeExitFee(network, amount),
       transaction: log.transactionHash,
-      counterparty: toAddress(readTopic(source.getNear(log, 2, source.topics.requested), 2)),
+      counterparty: toAddress(readRequested(source.getNear(log, 2, source.topics.requested)).owner),
     } as const
     return { place: log, change: -amount, toEvent: () => event }
   }
@@ -76,15 +94,21 @@ function explainOutflow({ network, source }: Books, account: string, transfer: T
     return toPlainEntry(log, 'wind-down redemption', -amount)
 
   const wrapping = other === toTopic(addresses.wrappedBondEther) && source.findNear(log, 3, source.topics.wrapped)
-  const receiver = wrapping ? readTopic(wrapping, 2) : other
+  const receiver = wrapping ? readWrapped(wrapping).owner : other
   return receiver === account ? undefined : toTransferEntry(transfer, receiver, -amount)
 }
 
-/** Returns the entry for bETH that an account has received. Unwrapping its own wBondETH has none. */
+/**
+ * Returns the entry for bETH that an account has received. Unwrapping its own wBondETH has none. Just before bETH's
+ * `Transfer`:
+ * - `Payroll.claimUpkeep` emits `UpkeepClaimed`.
+ * - `Producers.withdrawBond` emits `BondWithdrawn`.
+ * - `WrappedBondEther._withdraw` emits `Withdraw`.
+ */
 function explainInflow({ network, source }: Books, account: string, transfer: Transfer): AccountEntry | undefined {
   const { addresses } = network
   const { log, other } = transfer
-  const amount = readWord(log, 0)
+  const amount = readTransfer(log).value
   const follows = (topic: string) => source.findNear(log, -1, topic) !== undefined
 
   switch (other) {
@@ -103,7 +127,7 @@ function explainInflow({ network, source }: Books, account: string, transfer: Tr
       return { place: log, change: amount, toEvent: () => event }
     }
     case toTopic(addresses.wrappedBondEther): {
-      const owner = readTopic(source.getNear(log, -1, source.topics.unwrapped), 3)
+      const { owner } = readUnwrapped(source.getNear(log, -1, source.topics.unwrapped))
       return owner === account ? undefined : toTransferEntry(transfer, owner, amount)
     }
     default:
@@ -117,21 +141,27 @@ export const explainBondEther = (books: Books, account: string, transfers: reado
     (transfer) => (transfer.shares < 0n ? explainOutflow : explainInflow)(books, account, transfer) ?? [],
   )
 
-/** Returns the entry for newly minted wBondETH: a deposit of ETH, or bETH that someone has wrapped. */
+/**
+ * Returns the entry for newly minted wBondETH: a deposit of ETH, or bETH that someone has wrapped.
+ * - `WrappedBondEther._deposit` emits bETH's `Transfer`, `SharesTransferred`, the mint and `Deposit`.
+ * - `depositEth` emits the same, with `Deposited` before the mint.
+ */
 function explainMint({ source }: Books, account: string, transfer: Transfer): AccountEntry | undefined {
   const { log } = transfer
-  const wrapping = source.getNear(log, 1, source.topics.wrapped)
-  const sender = readTopic(wrapping, 1)
+  const { sender, assets } = readWrapped(source.getNear(log, 1, source.topics.wrapped))
   const payment = source.findNear(log, -2, source.topics.transfer)
   if (payment !== undefined)
-    return sender === account ? undefined : toTransferEntry(transfer, sender, readWord(payment, 0))
+    return sender === account ? undefined : toTransferEntry(transfer, sender, readTransfer(payment).value)
 
   // A node that has left out the payment must not turn a transfer into a deposit.
   if (sender !== account) source.getNear(log, -3, source.topics.transfer)
-  return toPlainEntry(log, 'deposit', readWord(wrapping, 0))
+  return toPlainEntry(log, 'deposit', assets)
 }
 
-/** Returns the entries for transfers of wBondETH. */
+/**
+ * Returns the entries for transfers of wBondETH. `Deposit` follows each mint.
+ * `WrappedBondEther._withdraw` emits the burn, `Withdraw` and bETH's `Transfer`.
+ */
 export async function explainWrapped(
   books: Books,
   account: string,
@@ -145,7 +175,7 @@ export async function explainWrapped(
   // If another account paid or received the bETH, its log does not name this one.
   const mints = transfers.filter(({ other, shares }) => other === ZERO_TOPIC && shares > 0n).map(({ log }) => log)
   const burns = transfers.filter(({ other, shares }) => other === ZERO_TOPIC && shares < 0n).map(({ log }) => log)
-  const byOthers = mints.filter((log) => source.getNear(log, 1, wrapped).topics[1] !== account)
+  const byOthers = mints.filter((log) => readWrapped(source.getNear(log, 1, wrapped)).sender !== account)
   const forOthers = burns.filter((log) => source.findNear(log, 2, transferTopic) === undefined)
   await Promise.all([
     source.readBeside(byOthers, { address, topics: [transferTopic, null, wrapper] }),
@@ -157,8 +187,7 @@ export async function explainWrapped(
     if (other !== ZERO_TOPIC) return toTransferEntry(transfer, other, { shares })
     if (shares > 0n) return explainMint(books, account, transfer) ?? []
 
-    const payment = source.getNear(log, 2, transferTopic)
-    const receiver = readTopic(payment, 2)
-    return receiver === account ? [] : toTransferEntry(transfer, receiver, -readWord(payment, 0))
+    const { to: receiver, value } = readTransfer(source.getNear(log, 2, transferTopic))
+    return receiver === account ? [] : toTransferEntry(transfer, receiver, -value)
   })
 }

@@ -5,7 +5,7 @@ import { createContradictionError } from '#rpc/missing-logs.ts'
 import { getPackedPools } from '../pool-lifecycle.ts'
 import { type Books, toBlockEnd } from './books.ts'
 import type { Proof } from './proofs.ts'
-import { readTopic, readWord } from './topics.ts'
+import { readPoolDeposited, readProof, readTopic } from './topics.ts'
 
 /** A pool's deposit (wei), and its first report, which shows that it has left Ethereum's entry queue. */
 type PoolDeposit = { readonly log: Log; readonly amount: bigint; report?: Place }
@@ -22,7 +22,7 @@ async function readDeposits({ network, view, source }: Books): Promise<readonly 
   for (const log of logs) {
     const poolId = Number(readTopic(log, 1))
     const deposit = deposits.get(poolId)
-    if (log.topics[0] === poolDeposited) deposits.set(poolId, { log, amount: readWord(log, 2) })
+    if (log.topics[0] === poolDeposited) deposits.set(poolId, { log, amount: readPoolDeposited(log).amount })
     else if (deposit === undefined) throw createContradictionError('a pool’s report')
     else deposit.report ??= log
   }
@@ -53,7 +53,7 @@ export function createProvenReader(books: Books): (proof: Proof) => Promise<bigi
   let reading: Promise<readonly PoolDeposit[]> | undefined
 
   return async ({ booked, completed }) => {
-    const idTopic = readTopic(completed, 1)
+    const { snapshot: idTopic, provenAssets } = readProof(completed)
     reading ??= readDeposits(books)
     const [deposits, snapshot] = await Promise.all([
       reading,
@@ -65,6 +65,6 @@ export function createProvenReader(books: Books): (proof: Proof) => Promise<bigi
     const sharesBlock = queued.some(({ log }) => log.blockNumber === blockNumber)
     const taken = sharesBlock ? await findSnapshotLog(books, idTopic, blockNumber) : toBlockEnd(blockNumber)
     const sent = queued.reduce((sum, { log, amount }) => (compareLogs(log, taken) < 0 ? sum + amount : sum), 0n)
-    return readWord(completed, 0) - snapshot.balance - sent
+    return provenAssets - snapshot.balance - sent
   }
 }
