@@ -1,6 +1,6 @@
-// Gas of calls that cannot be estimated when their cost has to be shown, because they would still revert. The figures
-// are those after Glamsterdam (docs/gas.md). They are used to show a cost, or to decide whether a call is worth it, and
-// never as a gas limit.
+// Figures for gas that no node can estimate when it is needed, mostly because the call would still revert. They are those
+// after Glamsterdam (docs/gas.md). They show a cost, reserve ETH, or decide whether a call is worth sending. A
+// transaction's gas limit always comes from an estimate.
 
 /**
  * The gas of one pool in a balance proof. It is the unit in which the contracts pay for upkeep, the permissionless
@@ -60,6 +60,24 @@ export const REGISTRATION_GAS = 3_200_000n
  * could burn a whole block's gas with it. It leaves room for Glamsterdam's price of new storage (EIP-8037).
  */
 export const DEPENDENT_GAS = 1_000_000n
+
+/**
+ * The gas of calls that revert until an approval, an unwrap or a permit is there, in percent of a new approval's gas.
+ * Most of both is new storage, so the ratio roughly holds across Glamsterdam, which makes that dearer (docs/gas.md).
+ * Each figure is for the first such call in a network. A repeated one needs 25 to 45% less.
+ */
+export const DEPENDENT_GAS_PERCENT = [
+  ['withdrawalQueue', 'requestWithdrawal', 305n],
+  ['wrappedBondEther', 'deposit', 265n],
+  ['wrappedBondEther', 'depositWithPermit', 370n],
+  ['cdtStaking', 'lock', 495n],
+] as const
+
+/**
+ * The gas of a first payment's transfers and new storage, after Glamsterdam (docs/gas.md). A simulation without bETH
+ * pays nothing, so it lacks them.
+ */
+export const FIRST_PAYMENT_GAS = 230_000n
 
 /** The default ceiling for the gas price of programs that run unattended, in wei per gas: 30 gwei. */
 export const UNATTENDED_MAX_GAS_PRICE = 30n * 10n ** 9n

@@ -1,3 +1,4 @@
+import { ROUNDING_TOLERANCE } from '#common/amounts.ts'
 import type { Address, Epoch, Gwei, Hex, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '#common/ids.ts'
 import type { ClusterStage, PoolStage } from './stages.ts'
 
@@ -164,3 +165,18 @@ export function listProducerPools({ pools }: NetworkState, producer: ProducerId)
  */
 export const needsOperator = (state: NetworkState, { id, isBondWithdrawn }: Producer): boolean =>
   !isBondWithdrawn || listProducerPools(state, id).length > 0
+
+/**
+ * Returns the wei that `Producers.addBond` accepts: the shortfall to a full bond, or the producer's own penalties if
+ * they are higher. Rewards can fill up a bond, but they do not pay off penalties. A gap that rounding has left counts
+ * as none, because so few wei may buy no share.
+ */
+export function computeBondShortfall(
+  { hasLeft, penalties }: { readonly hasLeft: boolean; readonly penalties: bigint },
+  { held, full }: { readonly held: bigint; readonly full: bigint },
+): bigint {
+  if (hasLeft) return 0n
+
+  const gap = full - held > ROUNDING_TOLERANCE ? full - held : 0n
+  return gap > penalties ? gap : penalties
+}

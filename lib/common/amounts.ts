@@ -39,3 +39,9 @@ export const formatShortfall = (balance: bigint, needed: bigint): readonly [stri
 
 /** Formats a gas price, given in wei: "1.5 gwei". */
 export const formatGwei = (wei: bigint): string => `${formatExactEth(wei * WEI_PER_GWEI)} gwei`
+
+export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
+export const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
+
+/** Divides and rounds up. */
+export const ceilDiv = (a: bigint, b: bigint): bigint => (a + b - 1n) / b

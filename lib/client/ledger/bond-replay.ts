@@ -1,7 +1,7 @@
 // The ledger of Bonds.sol, without any I/O. A bond is a number of units, and each unit owns an equal part of the
 // ledger's bETH shares. So one producer's shares depend on the events of all of them.
+import { ceilDiv } from '#common/amounts.ts'
 import { createContradictionError } from '#rpc/missing-logs.ts'
-import { ceilDiv } from './price-replay.ts'
 
 /** The methods throw ChainError HISTORY_PRUNED for an event that cannot follow the earlier ones. */
 export class BondReplay {

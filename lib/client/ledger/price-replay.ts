@@ -1,15 +1,11 @@
 // BondEther.sol's share price between two balance proofs, without any I/O. Amounts are in wei, and times in seconds.
+import { ceilDiv, min } from '#common/amounts.ts'
 import type { Price } from '../history.ts'
 import type { Network } from '../network.ts'
 import { convertToAssets } from '../queries.ts'
 
 const PPM = 1_000_000n
 const ETHER = 10n ** 18n
-
-const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
-
-/** Divides and rounds up. */
-export const ceilDiv = (a: bigint, b: bigint): bigint => (a + b - 1n) / b
 
 /** The totals of the staking pool. */
 export type Totals = Price & { readonly reserve: bigint }

@@ -1,9 +1,8 @@
-import { formatEth, formatGwei } from '#common/amounts.ts'
+import { formatEth, formatGwei, max, min } from '#common/amounts.ts'
 import type { Milliseconds } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import type { Store } from '#common/store.ts'
 import { hasElapsed } from '#common/time.ts'
-import { max, min } from '#ethereum/transactions/fees.ts'
 import { ChainError } from '#rpc/errors.ts'
 import type { GasFunds, GasLimits, GasStatus } from '../ports.ts'
 

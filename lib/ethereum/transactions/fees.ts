@@ -1,3 +1,4 @@
+import { max, min } from '#common/amounts.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { parseQuantity } from '#rpc/quantity.ts'
 import type { BlockRef } from '../execution/blocks.ts'
@@ -124,9 +125,6 @@ export function getOutbiddingFees(before: Fees, ceiling: bigint): Fees | undefin
 /** Returns whether a client refuses a transaction because another one of its nonce pays more. */
 export const isOutbid = (message: string): boolean =>
   /replace.*(underpriced|not allowed|too low)|ReplacementNotAllowed|could not replace|replacement fee/i.test(message)
-
-export const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
-export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 
 async function suggestPriorityFee(rpc: Rpc, signal?: AbortSignal): Promise<bigint> {
   try {

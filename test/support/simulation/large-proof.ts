@@ -5,7 +5,7 @@
 
 import { listIds } from '#client/network-state.ts'
 import { POOL_STAGES } from '#client/stages.ts'
-import { WEI_PER_GWEI } from '#common/amounts.ts'
+import { min, WEI_PER_GWEI } from '#common/amounts.ts'
 import type { Milliseconds } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { toAddress, toProducerId } from '#common/parse.ts'
@@ -13,7 +13,7 @@ import type { Call, ChainView, Contracts, GasLimits, TransactionOutcome } from '
 import { DEFAULT_OPERATOR_FUNDING } from '#contracts/transactions/funds.ts'
 import { GasBudget } from '#contracts/transactions/gas-budget.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
-import { capFirstFees, computeFees, getMinFeePerGas, min } from '#ethereum/transactions/fees.ts'
+import { capFirstFees, computeFees, getMinFeePerGas } from '#ethereum/transactions/fees.ts'
 import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
 import { createConditionReader } from '#operator/app/status/network-condition.ts'
 import { ChainError } from '#rpc/errors.ts'
