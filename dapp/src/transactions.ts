@@ -29,6 +29,17 @@ const sentSchema = record(
 )
 export type Sent = Infer<typeof sentSchema>
 
+/**
+ * The valid combinations:
+ *
+ * | `stage`                 | `sent`                           | `isDismissed`           | `isCleared`      |
+ * | ----------------------- | -------------------------------- | ----------------------- | ---------------- |
+ * | `preparing`             | no                               | no                      | no               |
+ * | `confirming`, `pending` | once the wallet has the call     | may be, if it is `sent` | no               |
+ * | `unknown`               | yes                              | may be, from before     | no               |
+ * | `done`                  | no                               | may be, from before     | no               |
+ * | `failed`                | no                               | may be, from before     | may be           |
+ */
 const transactionSchema = record({
   id: text(40),
   /** Milliseconds since 1970. */
@@ -104,6 +115,7 @@ export function forget(id: string): void {
   if (!hasOpenCall) {
     for (const other of transactions.value) if (other.id === id || other.isCleared) remove(other.id)
   } else if (transaction !== undefined && hashes.length > 0) {
+    // A success is stored as failed too. The record only keeps its hashes, and as `done` it would be announced again.
     save({ ...transaction, hashes, stage: 'failed', sent: undefined, isDismissed: false, isCleared: true })
   } else {
     remove(id)

@@ -142,7 +142,7 @@ export class BeaconView {
    * Returns this node's attestation data for a slot. One request serves all pools. With `shouldRefresh` it is requested
    * again, unless the last request was too recent.
    */
-  getAttestationData(slot: Slot, shouldRefresh: boolean): Promise<AttestationDataValue> {
+  getAttestationData(slot: Slot, { shouldRefresh = false } = {}): Promise<AttestationDataValue> {
     const entry = this.#bySlot.get(slot)
     const canReuse =
       entry !== undefined && (this.#time.clock.now() < entry.nextRequestAt || !(shouldRefresh || entry.hasFailed))

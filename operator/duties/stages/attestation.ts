@@ -8,10 +8,13 @@ import type { AttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { publishWithRetry, signMessage, toAttestationError } from './ports.ts'
 
+/** From Gloas on, the index says whether the head's payload is present. Before, it is 0. */
+const INDEX = { bytes: 8, min: () => 0, max: () => 1 } as const
+
 const checkpoint = ssz.container({ epoch: ssz.uint<Epoch>(8), root: ssz.root })
 const attestationData = ssz.container({
   slot: ssz.uint<Slot>(8),
-  index: ssz.uint<0 | 1>(8, undefined, () => 1),
+  index: ssz.uint<0 | 1>(INDEX.bytes, INDEX.min, INDEX.max),
   beaconBlockRoot: ssz.root,
   source: checkpoint,
   target: checkpoint,
@@ -55,7 +58,7 @@ export function createAttestationStages(ports: StagePorts): DutyStages<Attestati
     async fetch(duty, signal) {
       const createError = (): DutyError => new DutyError('NO_BEACON_DATA')
       // A later round means that members disagreed or a leader failed, so the data is refreshed.
-      const data = view.getAttestationData(duty.slot, fetched.has(duty))
+      const data = view.getAttestationData(duty.slot, { shouldRefresh: fetched.has(duty) })
       fetched.add(duty)
 
       try {

@@ -23,7 +23,7 @@ export function createSyncMessageStages(
       for (;;) {
         try {
           const attestation = await raceAbort(
-            view.getAttestationData(slot, false),
+            view.getAttestationData(slot),
             signal,
             () => new DutyError('NO_BEACON_DATA'),
           )

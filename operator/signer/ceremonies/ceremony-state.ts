@@ -35,11 +35,12 @@ const toStateId = (attempt: AttemptId): string => attemptIdToHex(attempt).slice(
 export function createCeremonyStates(sealed: SealedStates) {
   const states = createDurableStates<CeremonyState>(sealed)
   const listAttempts = (): readonly AttemptId[] => sealed.list().map((name) => attemptIdFromHex(`0x${name}`))
-  const pledges = new Map(
-    listAttempts().flatMap((attempt) =>
-      states.find(toStateId(attempt))?.isPledged ? [[toStateId(attempt), attempt] as const] : [],
-    ),
-  )
+  const pledges = new Map<string, AttemptId>()
+
+  for (const attempt of listAttempts()) {
+    const id = toStateId(attempt)
+    if (states.find(id)?.isPledged) pledges.set(id, attempt)
+  }
 
   return {
     find: (attempt: AttemptId): CeremonyState | undefined => states.find(toStateId(attempt)),

@@ -77,7 +77,7 @@ describe('BeaconView.getAttestationData', () => {
   it('sends one request for two pools that attest in the same slot', async () => {
     const { view, node } = await setUp()
 
-    await Promise.all([view.getAttestationData(SLOT, false), view.getAttestationData(SLOT, false)])
+    await Promise.all([view.getAttestationData(SLOT), view.getAttestationData(SLOT)])
 
     assert.equal(node.dataRequests, 1)
     assert.equal(node.headerRequests, 0)
@@ -85,7 +85,7 @@ describe('BeaconView.getAttestationData', () => {
 
   it('fetches the data again when the slot’s block arrives late, and then supports both versions', async () => {
     const { view, node } = await setUp()
-    const beforeBlock = await view.getAttestationData(SLOT, false)
+    const beforeBlock = await view.getAttestationData(SLOT)
     const afterBlock = attestationData(SLOT, { beaconBlockRoot: root('late head') })
     node.attestationData = afterBlock
 
@@ -103,14 +103,15 @@ describe('BeaconView.getAttestationData', () => {
 
     for (let ms = 0; ms < 7_000; ms += 50) {
       await advanceTo(ms)
-      for (const wantsFresh of wantsFreshDataByPool) await assert.rejects(view.getAttestationData(SLOT, wantsFresh))
+      for (const wantsFresh of wantsFreshDataByPool)
+        await assert.rejects(view.getAttestationData(SLOT, { shouldRefresh: wantsFresh }))
     }
 
     assert.ok(node.dataRequests <= 5, `${node.dataRequests} requests`)
 
     node.isFailing = false
     await advanceTo(8_000)
-    assert.deepEqual(await view.getAttestationData(SLOT, false), node.attestationData)
+    assert.deepEqual(await view.getAttestationData(SLOT), node.attestationData)
   })
 })
 
@@ -119,7 +120,7 @@ describe('BeaconView.supports', () => {
   /** Also returns the attestation data that the view has fetched from its own beacon node. */
   async function setUpWithOwnData({ now = SLOT, msIntoSlot = DUE_MS } = {}) {
     const context = await setUp({ now, msIntoSlot })
-    return { ...context, own: await context.view.getAttestationData(now, false) }
+    return { ...context, own: await context.view.getAttestationData(now) }
   }
 
   for (const { head, headSlot, isSupported } of [
@@ -241,7 +242,7 @@ describe('BeaconView.hasBlock for a block that no head event has announced', () 
 
 it('BeaconView.prune forgets the attestation data of earlier slots, and keeps that of the given slot', async () => {
   const { view } = await setUp()
-  const own = await view.getAttestationData(SLOT, false)
+  const own = await view.getAttestationData(SLOT)
 
   view.prune(SLOT)
   assert.equal(view.supports(own), true)
