@@ -87,7 +87,7 @@ export function readErrorLine({ status, stdout, stderr }: Ended): { readonly cod
 
   const { error } = JSON.parse(lines.at(-1) ?? '')
   assert.deepEqual(Object.keys(error), ['code', 'message'])
-  assert.ok(ERRORS_PAGE.includes(`### \`${error.code}\`\n`), `errors.md lacks ${error.code}`)
+  assert.ok(ERRORS_PAGE.includes(`\n## \`${error.code}\`\n`), `errors.md lacks ${error.code}`)
   assert.notEqual(error.message, '')
   return error
 }
