@@ -35,7 +35,7 @@ export type Sent = Infer<typeof sentSchema>
  * | `stage`                 | `sent`                           | `isDismissed`           | `isCleared`      |
  * | ----------------------- | -------------------------------- | ----------------------- | ---------------- |
  * | `preparing`             | no                               | no                      | no               |
- * | `confirming`, `pending` | once the wallet has the call     | may be, if it is `sent` | no               |
+ * | `confirming`, `pending` | yes                              | may be                  | no               |
  * | `unknown`               | yes                              | may be, from before     | no               |
  * | `done`                  | no                               | may be, from before     | no               |
  * | `failed`                | no                               | may be, from before     | may be           |

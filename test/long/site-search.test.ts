@@ -13,7 +13,7 @@ import { serveDirectory } from '#test/support/browser/web-host.ts'
 const LAPTOP = { width: 1366, height: 768 }
 
 /** Another test checks that this page has every error code of the sources. */
-const errorCodes = [...readFileSync('docs/reference/errors.md', 'utf8').matchAll(/^### `(\w+)`$/gm)]
+const errorCodes = [...readFileSync('docs/reference/errors.md', 'utf8').matchAll(/^## `(\w+)`$/gm)]
 const CODES_BY_PAGE = {
   findings: Object.keys(FINDINGS),
   'missed-duties': Object.keys(MISSED_DUTY_REASONS),
