@@ -177,7 +177,7 @@ export function assertNoUnhandledError(operators: readonly Pick<Operator, 'name'
 
 export type Watchers = { readonly processes: Processes; readonly memory: MemoryWatch; readonly exits: ProcessExits }
 
-/** Lets tests change an operator's environment, and append flags. */
+/** Lets tests change an operator's environment, and add flags. Those replace its own, apart from the nodes' URLs. */
 export type ProcessOverrides = Environment & { readonly flags?: readonly string[] }
 
 /** Starts or restarts an operator's process. If it exits without having been stopped on purpose, the stage fails. */
@@ -187,23 +187,18 @@ export function startOperator(
   { processes, memory, exits }: Watchers,
   { flags = [], ...environment }: ProcessOverrides = {},
 ): void {
+  const defaults = {
+    '--data-dir': operator.dataDir,
+    '--password-file': operator.owner.passwordFile,
+    '--listen': `/ip4/${operator.home.listenHost}/tcp/${operator.p2pPort}`,
+    '--http-host': operator.home.host,
+    '--http-port': String(operator.httpPort),
+  }
+  const ownFlags = Object.entries(defaults).filter(([flag]) => !flags.includes(flag))
   const process = processes.start(
     operator.name,
     CLI,
-    [
-      'run',
-      ...getDataDirFlags(operator),
-      ...getNetworkFlags(network),
-      '--beacon-url',
-      network.beaconUrl,
-      '--listen',
-      `/ip4/${operator.home.listenHost}/tcp/${operator.p2pPort}`,
-      '--http-host',
-      operator.home.host,
-      '--http-port',
-      String(operator.httpPort),
-      ...flags,
-    ],
+    ['run', ...ownFlags.flat(), ...getNetworkFlags(network), '--beacon-url', network.beaconUrl, ...flags],
     getLogFile(operator),
     { launcher: operator.home.launcher, ...environment },
   )

@@ -117,13 +117,13 @@ export function changeOwnerCommand(): Command {
   return command('change-owner', {
     summary: 'move the bond to a new owner',
     description: [
-      'Moves the bonds of all producers in the data directory, or of each --producer, to a new owner. It then names any others that the old owner keeps.',
+      'Moves the bonds of all producers in the data directory, or of each --producer, to a new owner.',
       '',
       'It takes two steps. The owner proposes an address, and that address completes the change with --accept.',
       'Until then, the owner can replace the proposal, or withdraw it with --cancel.',
       '',
       'The new owner gets the bond, any pay that is unclaimed at acceptance, and all later pay. The operator keeps running.',
-      'Afterwards, save the new owner with "openpools init".',
+      'Afterwards, save the new owner with "openpools init". The command names any other producers that the old owner keeps.',
       '',
       'It is safe to run the command again: completed steps are skipped. If the wallet cannot change some producers, it changes the others and exits with status 1.',
     ],
