@@ -1,4 +1,5 @@
 // What happens to a flag that is repeated: a list adds up, and any other flag refuses a second value.
+import { inspect } from 'node:util'
 import type { Command, Option } from 'commander'
 import { describeRepeatedFlag } from '#operator/app/repeated-flags.ts'
 
@@ -17,8 +18,9 @@ export function refuseRepeatedFlags(command: Command): void {
   for (const option of command.options.filter((each) => each.required && !isList(each))) {
     const values: string[] = []
     // Commander has another event for the environment, so a flag still overrides that.
-    command.on(`option:${option.name()}`, (value: string) => {
-      values.push(value)
+    command.on(`option:${option.name()}`, () => {
+      // Commander has parsed it by now, so two spellings of one address or path are the same.
+      values.push(inspect(command.getOptionValue(option.attributeName())))
 
       const problem = describeRepeatedFlag(option.long ?? '', values)
       if (problem !== undefined) command.error(`error: ${problem}`)

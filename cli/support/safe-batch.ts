@@ -63,7 +63,7 @@ async function assertFits(rpcUrl: string, calls: readonly BatchCall[]): Promise<
 
   const fitting = (BigInt(calls.length) * MAX_CALL_GAS) / gas
   const problem = `these ${calls.length} calls need about ${gas} gas, and one transaction has room for about ${fitting} of them`
-  const advice = 'Do fewer at a time, or omit --safe-batch and send them one by one'
+  const advice = 'Omit --safe-batch to send them one by one, or choose fewer if the command has --producer'
   const guess = estimates.includes(REGISTRATION_GAS)
     ? '. If the Safe lacks their ETH, fund it for a closer estimate'
     : ''

@@ -181,6 +181,11 @@ export function findEarningsGap(
   const first = points[start]
   if (first === undefined) return undefined
 
+  // A slashing pause has no points, so its loss would hide all that was earned in it.
+  const { time, ...second } = points[start + 1] ?? last
+  const isLongGap = time - first.time > EARNING_INTERVALS * balanceProofInterval
+  if (isLongGap && computeSharePrice(second) < computeSharePrice(first) * (1 - MIN_FALL)) return undefined
+
   // Only rises count, so that one loss does not hide that the validators still earn.
   const rises = points.map((point, index) =>
     Math.max(0, computeSharePrice(point) / computeSharePrice(points[index - 1] ?? point) - 1),

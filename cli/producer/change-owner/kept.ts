@@ -25,7 +25,7 @@ const findBondedIds = (request: ChangeOwnerRequest, owner: Address): Promise<rea
 async function describeKept(request: ChangeOwnerRequest, owner: Address, moved: readonly ProducerId[]) {
   const who = getAddress(owner)
   const describeFailure = (reason: string) => [
-    `Warning: could not search for other producers of ${who}: ${reason}. Check your other data directories, or the page’s "Run validators".`,
+    `Warning: could not search for other producers of ${who}, so check your other data directories, or the page’s "Run validators": ${reason}`,
   ]
 
   try {
@@ -34,9 +34,11 @@ async function describeKept(request: ChangeOwnerRequest, owner: Address, moved: 
 
     const kept = ids.filter((id) => !moved.includes(id as ProducerId))
     if (kept.length === 0) return []
-    return [
-      `Warning: ${who} keeps ${formatIds('producer', kept, Number.POSITIVE_INFINITY)}. To move what it keeps, repeat both steps without --data-dir, and with ${formatProducerFlags(kept)}`,
-    ]
+
+    // An explicit --data-dir refuses the producers of other directories, and the settings may exist only there.
+    const names = formatIds('producer', kept, Number.POSITIVE_INFINITY)
+    const byId = `replace --data-dir by --rpc-url, --registry, the owner’s key and ${formatProducerFlags(kept)}`
+    return [`Warning: ${who} keeps ${names}. Repeat both steps with their --data-dir. If you have none, ${byId}`]
   } catch (error) {
     return describeFailure(formatError(error))
   }

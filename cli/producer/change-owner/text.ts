@@ -4,7 +4,7 @@ import { formatCommand } from '#cli/support/settings.ts'
 import type { Address } from '#common/ids.ts'
 import { formatIds } from '#common/text.ts'
 import { findDescriptor } from '#ethereum/keys/input-file.ts'
-import { formatProducerFlags } from '../shared/attempts.ts'
+import { formatCommandFor } from '../shared/attempts.ts'
 import type { ChangeOwnerRequest, ProducerOutcome } from './types.ts'
 
 /** The wallet that the user has named, and so the only owner that we may recommend. */
@@ -22,9 +22,14 @@ function formatOwnerFlags({ address, keyFile, passwordFile }: Sender): string {
 }
 
 /** Says what comes after an acceptance. */
-export function formatAfterAcceptance({ dataDir }: ChangeOwnerRequest, sender: Sender): readonly string[] {
+export function formatAfterAcceptance({ dataDir, producer }: ChangeOwnerRequest, sender: Sender): readonly string[] {
   if (dataDir === undefined) return []
-  return ['Next, save the new owner in the settings:', `${formatCommand('init', dataDir)} ${formatOwnerFlags(sender)}`]
+
+  const where = producer.dataDir === undefined ? ', with --data-dir if these producers are in another directory' : ''
+  return [
+    `Next, save the new owner in the settings${where}:`,
+    `${formatCommand('init', dataDir)} ${formatOwnerFlags(sender)}`,
+  ]
 }
 
 /** Says how the producers stand after a step, and what comes next. */
@@ -43,7 +48,7 @@ export function formatOutcome(
     return [`${prefix}${getAddress(sender.address)} owns ${names}.`, ...formatAfterAcceptance(request, sender)]
   if (step.kind !== 'propose') return [`${prefix}No new owner is proposed for ${names}.`]
 
-  const accept = `openpools change-owner --accept ${formatProducerFlags(producer.ids ?? [])}`.trim()
+  const accept = formatCommandFor('change-owner --accept', producer, producer.ids ?? [])
   const address = getAddress(step.newOwner)
   return [
     `${prefix}${address} is ${producers.some(({ result }) => result === 'already done') ? 'already the owner, or proposed as the owner,' : 'proposed as the owner'} of ${names}.`,

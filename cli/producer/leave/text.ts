@@ -3,7 +3,8 @@ import { ASK_STATUS_ADVICE } from '#client/operator/answers.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
 import { capitalize, formatTime } from '#common/text.ts'
-import { formatProducerFlags, nameProducers } from '../shared/attempts.ts'
+import { formatCommandFor, nameProducers } from '../shared/attempts.ts'
+import type { ProducerChoice } from '../shared/producer.ts'
 import type { ExitStatus } from './exit-status.ts'
 
 const COLLECT_ADVICE =
@@ -49,13 +50,17 @@ function formatRow({ producerId, owner, status, bond, refusal, bondUnlocksAt }: 
 }
 
 /** Like `formatExitStatus`, with one line for each of several producers, and each piece of advice once. */
-export function formatExitStatuses(statuses: readonly ExitStatus[]): readonly string[] {
+export function formatExitStatuses(statuses: readonly ExitStatus[], choice: ProducerChoice): readonly string[] {
   const lines = statuses.map(formatRow)
   const unlocked = statuses.filter(({ status, refusal }) => status !== 'gone' && refusal === null)
 
   if (unlocked.length > 0) {
-    const flags = formatProducerFlags(unlocked.map(({ producerId }) => producerId))
-    lines.push(`Withdraw what is unlocked with "openpools leave --take-bond ${flags}".`)
+    const command = formatCommandFor(
+      'leave --take-bond',
+      choice,
+      unlocked.map(({ producerId }) => producerId),
+    )
+    lines.push(`Withdraw what is unlocked with "${command}".`)
   }
 
   if (statuses.some(({ refusal }) => refusal === 'SlashingPauseActive')) lines.push(PAUSE_NOTICE)
@@ -105,9 +110,13 @@ export function summarizeWithdrawals(statuses: readonly ExitStatus[]): readonly 
 type Proposal = { readonly producerId: ProducerId; readonly proposed: Address }
 
 /** Returns a warning for each account that can still accept a bond. */
-export function formatProposals(proposals: readonly Proposal[]): readonly string[] {
+export function formatProposals(proposals: readonly Proposal[], choice: ProducerChoice): readonly string[] {
   return [...Map.groupBy(proposals, ({ proposed }) => proposed)].map(([proposed, open]) => {
-    const cancel = `openpools change-owner --cancel ${formatProducerFlags(open.map(({ producerId }) => producerId))}`
+    const cancel = formatCommandFor(
+      'change-owner --cancel',
+      choice,
+      open.map(({ producerId }) => producerId),
+    )
     return `Warning: according to the node, ${getAddress(proposed)} is proposed as the new owner of ${nameProducers(open)}. It can still accept after you leave, and then gets the bond. To prevent that, run "${cancel}".`
   })
 }

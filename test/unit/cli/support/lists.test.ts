@@ -74,6 +74,12 @@ for (const name of listCommands()) {
   })
 }
 
+it('two spellings of one address are the same value', () => {
+  const address = '0x8626f6940E2eb28930eFb4CeF49B2d1F2C9C1199'
+
+  assert.doesNotThrow(() => openCommand('stake').parseOptions(['--from', address, '--from', address.toLowerCase()]))
+})
+
 it('only nodes, builders and producers are lists', () => {
   const lists = listCommands().flatMap((name) => listFlags(openCommand(name)).filter(isList))
 
