@@ -105,7 +105,10 @@ describe('the client against the real contracts', () => {
     )
 
     const expected = { code: 'HISTORY_PRUNED', message: /does not serve old logs/ }
-    await assert.rejects(getAccountHistory(network, view, chain.staker.address), expected)
+    await assert.rejects(getAccountHistory(network, view, chain.staker.address), {
+      code: 'HISTORY_PRUNED',
+      data: { check: 'the account’s shares' },
+    })
     isRetained = (block) => block === view.block.number
     // An account that has withdrawn everything looks like one that has never staked.
     await assert.rejects(getAccountHistory(network, view, `0x${'ab'.repeat(20)}`), expected)
