@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [quick, heavy, examples, site, slither, foundry, proofs, story, full-story, rescue]
+        step: [quick, heavy, heaviest, examples, site, slither, foundry, proofs, story, full-story, rescue]
     uses: ./.github/workflows/step.yml
     with:
       step: ${{ matrix.step }}

@@ -17,7 +17,7 @@ jobs:
   tests:
     strategy:
       matrix:
-        step: [quick, heavy]
+        step: [quick, heavy, heaviest]
     uses: ./.github/workflows/step.yml
     with:
       step: ${{ matrix.step }}

@@ -1,7 +1,10 @@
 import { globSync } from 'node:fs'
 
-/** `npm test` runs the quick suites, `npm run test:all` also the heavy ones, and `npm run test:long` the rest. */
-export type Tier = 'quick' | 'heavy' | 'long'
+/**
+ * `npm test` runs the quick tier, `npm run test:all` also the heavy and the heaviest one, and `npm run test:long` the
+ * rest. `.ci/run` has a time limit, so it runs the heaviest tier only on request.
+ */
+export type Tier = 'quick' | 'heavy' | 'heaviest' | 'long'
 
 /** Each suite is the folder of that name in `test`. */
 export const SUITES = {
@@ -11,7 +14,7 @@ export const SUITES = {
   e2e: { tier: 'quick', about: 'real operators and signers on a local chain' },
   integration: { tier: 'heavy', about: 'commands, sockets, chains, Redis and system tools' },
   browser: { tier: 'heavy', about: 'the web page in Chromium' },
-  stress: { tier: 'heavy', about: 'floods, searching adversaries and large ceremonies' },
+  stress: { tier: 'heaviest', about: 'floods, searching adversaries and large ceremonies' },
   long: { tier: 'long', about: 'real clusters in real time, which takes hours' },
 } as const satisfies Record<string, { readonly tier: Tier; readonly about: string }>
 
@@ -71,6 +74,21 @@ export const SLOW_FILES: readonly string[] = [
   'test/unit/upkeep/proofs/prover.test.ts',
 ]
 
+/** The files of the heavy suites that cost minutes each, and whose subjects rarely change or have long tests too. */
+export const HEAVIEST_FILES: readonly string[] = [
+  'test/browser/large-network.test.ts',
+  'test/integration/cli/install-disks.test.ts',
+  'test/integration/cli/large-network.test.ts',
+]
+
+function getTier(suite: Suite, file: string): Tier {
+  if (HEAVIEST_FILES.includes(file)) return 'heaviest'
+  if (!SLOW_FILES.includes(file)) return SUITES[suite].tier
+  // The contracts are frozen, but these three files test our programs against them.
+  const isFrozen = suite === 'contracts' && !/\/(rescue|upkeep|pay-by-operators)\./.test(file)
+  return isFrozen ? 'heaviest' : 'heavy'
+}
+
 /** Returns the files of a suite that belong to one of these tiers. */
 export const findTestsInTiers = (suite: Suite, tiers: readonly Tier[]): readonly string[] =>
-  findTests(suite).filter((file) => tiers.includes(SLOW_FILES.includes(file) ? 'heavy' : SUITES[suite].tier))
+  findTests(suite).filter((file) => tiers.includes(getTier(suite, file)))

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { findTests, findTestsInTiers, listSuites, SLOW_FILES } from '#tools/support/suites.ts'
+import { findTests, findTestsInTiers, HEAVIEST_FILES, listSuites, SLOW_FILES } from '#tools/support/suites.ts'
 
-const suites = listSuites('quick', 'heavy', 'long')
+const suites = listSuites('quick', 'heavy', 'heaviest', 'long')
 
 it('every test file is in the directory of a suite, since nothing would run it elsewhere', () => {
   const inSuites = new Set(findTests(...suites))
@@ -22,12 +22,21 @@ it('every suite has tests and an npm script', () => {
   }
 })
 
-it('the quick and the heavy tier together run each file of the quick suites once', () => {
-  for (const suite of listSuites('quick')) {
-    const files = [...findTestsInTiers(suite, ['quick']), ...findTestsInTiers(suite, ['heavy'])]
+it('the tiers of test:all together run each file of its suites once', () => {
+  const tiers = ['quick', 'heavy', 'heaviest'] as const
+
+  for (const suite of listSuites(...tiers)) {
+    const files = tiers.flatMap((tier) => findTestsInTiers(suite, [tier]))
 
     assert.deepEqual(files.sort(), findTests(suite))
   }
+})
+
+it('every file that is listed as heaviest exists', () => {
+  assert.deepEqual(
+    HEAVIEST_FILES.filter((file) => !findTests(...suites).includes(file)),
+    [],
+  )
 })
 
 it('every file that is listed as slow exists in a quick suite', () => {
