@@ -271,7 +271,8 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     const whileStuck = { stdout, isWoundDown: await stakingPool.isWoundDown() }
 
     const declared = await stake('wind-down', 'declare').end
-    assert.match(declared.stdout, /rescue all/, declared.stderr)
+    // The only validator has exited by now. `rescue all` has to finish the job too, which the cases below check.
+    assert.match(declared.stdout, /The ETH is back .*wind-down redeem/, declared.stderr)
 
     const result = parseRescue(await stake('rescue', 'all', '--beacon-url', node.url, '--json').end)
     return { ...result, whileStuck, held, shares: await stakingPool.sharesOf(staker.address) }
