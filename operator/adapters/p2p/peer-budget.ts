@@ -10,7 +10,7 @@ import { TokenBucket } from './token-bucket.ts'
  * - TOO_MANY_FRAMES: more packets and frames a second than the limit
  * - TOO_MANY_STREAMS: more connections, streams and pings than the limit
  * - BAD_FRAME: a frame of the connection is too large, or of no known type
- * - NOT_READING: the peer goes on sending, and does not read
+ * - NOT_READING: the peer keeps sending without reading our replies
  * - INBOUND_PEER_LIMIT: an inbound peer exceeds its own limit, or the one that all of them share. It may be honest
  */
 export class FloodError extends OpenPoolsError<
