@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { createKeys } from '#cli/producer/shared/keys.ts'
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import type { ProducerId, PublicKey } from '#common/ids.ts'
 import { systemClock } from '#operator/adapters/clock.ts'
 import { until } from '#test/support/adapters/wait.ts'

@@ -1,5 +1,5 @@
 import type { Interface } from 'ethers'
-import { deriveAddresses } from '#client/origin.ts'
+import { deriveAddresses } from '#client/deployment/origin.ts'
 import { Clock__factory } from '#typechain/factories/contracts/Clock__factory.ts'
 import { Ceremonies__factory } from '#typechain/factories/contracts/pools/Ceremonies__factory.ts'
 import { Clusters__factory } from '#typechain/factories/contracts/pools/Clusters__factory.ts'

@@ -1,5 +1,5 @@
 import { getCreateAddress, type JsonRpcProvider } from 'ethers'
-import { MAX_DEPLOYMENT_BLOCKS as VERIFIED_BLOCKS } from '#client/creations.ts'
+import { MAX_DEPLOYMENT_BLOCKS as VERIFIED_BLOCKS } from '#client/deployment/creations.ts'
 import { DeployError } from './errors.ts'
 import { CONTRACT_NAMES, type NetworkPlan, planCreations, predictAddresses } from './plan.ts'
 import { readPlan, verifyListing } from './verify/verify.ts'

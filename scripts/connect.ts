@@ -2,7 +2,7 @@
 
 import { BrowserProvider, parseEther } from 'ethers'
 import { globalOptions, network } from 'hardhat'
-import { explainError } from '#client/refusals.ts'
+import { explainError } from '#client/messages/refusals.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { openWallet } from '#ethereum/keys/wallet.ts'
 import { IRegistry__factory, StakingPool__factory, WithdrawalQueue__factory } from '#typechain/index.ts'

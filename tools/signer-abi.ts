@@ -1,6 +1,6 @@
 import type { FunctionFragment, Interface, ParamType } from 'ethers'
-import { CONTRACTS, getInterface } from '#client/contracts.ts'
-import type { ContractName } from '#client/typed-calls.ts'
+import { CONTRACTS, getInterface } from '#client/abi/contracts.ts'
+import type { ContractName } from '#client/abi/typed-calls.ts'
 
 // The signer loads neither ethers nor the bindings, so `npm run build` writes the little that it needs of the ABIs
 // into a source file: function selectors, and the positions of fields in the results of its view calls.

@@ -1,5 +1,5 @@
-import type { ContractAddresses } from '#client/deployment.ts'
-import { deriveAddresses } from '#client/origin.ts'
+import type { ContractAddresses } from '#client/deployment/deployment.ts'
+import { deriveAddresses } from '#client/deployment/origin.ts'
 import type { Root } from '#common/ids.ts'
 import { toAddress, toRoot } from '#common/parse.ts'
 

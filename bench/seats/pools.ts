@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { MemberIndex, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
 import { toPoolId, toProducerId, toPublicKey } from '#common/parse.ts'
 import { decryptWallet } from '#ethereum/keys/wallet-file.ts'

@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { Address, BlsSignature, MemberIndex, PartialSignature, ProducerId, ValidatorIndex } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'

@@ -1,6 +1,7 @@
 // What the stakers' commands print with --json.
-import type { RequestStage } from '#client/queries.ts'
-import type { WarningCode } from '#client/warnings.ts'
+
+import type { WarningCode } from '#client/messages/warnings.ts'
+import type { RequestStage } from '#client/reads/queries.ts'
 import {
   address,
   array,

@@ -1,6 +1,6 @@
-import type { Notice, TextStyle } from '#client/notices.ts'
-import type { Overview, WithdrawalRequest } from '#client/queries.ts'
-import type { Period } from '#client/wait-times.ts'
+import type { Notice, TextStyle } from '#client/messages/notices.ts'
+import type { Overview, WithdrawalRequest } from '#client/reads/queries.ts'
+import type { Period } from '#client/reads/wait-times.ts'
 import { formatEth } from '#common/amounts.ts'
 import { formatTime } from '#common/text.ts'
 

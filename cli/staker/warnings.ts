@@ -1,8 +1,8 @@
-import { formatError } from '#client/format-error.ts'
-import { getPriceHistory } from '#client/history.ts'
+import { formatError } from '#client/messages/format-error.ts'
+import { listWarnings, type Warning } from '#client/messages/warnings.ts'
 import { getLatestView, type Network } from '#client/network.ts'
-import type { Overview } from '#client/queries.ts'
-import { listWarnings, type Warning } from '#client/warnings.ts'
+import { getPriceHistory } from '#client/reads/price-history.ts'
+import type { Overview } from '#client/reads/queries.ts'
 import { StakerError } from '#upkeep/staker/account.ts'
 import { formatNotice } from './format.ts'
 

@@ -1,5 +1,5 @@
-import { assertAddresses } from '#client/deployment.ts'
-import { deriveAddresses, isOriginOf, type PinnedAddresses } from '#client/origin.ts'
+import { assertAddresses } from '#client/deployment/deployment.ts'
+import { deriveAddresses, isOriginOf, type PinnedAddresses } from '#client/deployment/origin.ts'
 import type { VerificationRecord } from '#operator/signer/verification.ts'
 
 /**

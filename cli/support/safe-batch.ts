@@ -2,9 +2,9 @@
 // Source of the format: `BatchFile` and `checksum.ts` in apps/tx-builder of github.com/safe-global/safe-wallet-monorepo.
 import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { getAddress, id, type JsonRpcProvider, ZeroAddress } from 'ethers'
-import { MAX_CALL_GAS } from '#client/batch.ts'
-import { DEPENDENT_GAS, REGISTRATION_GAS } from '#client/gas.ts'
 import { readEach } from '#client/network.ts'
+import { MAX_CALL_GAS } from '#client/rules/batch.ts'
+import { DEPENDENT_GAS, REGISTRATION_GAS } from '#client/rules/gas.ts'
 import { OpenPoolsError } from '#common/errors.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { printNote } from './print.ts'

@@ -1,4 +1,4 @@
-import type { RegistryListing } from '#client/deployment.ts'
+import type { RegistryListing } from '#client/deployment/deployment.ts'
 import { toAddress } from '#common/parse.ts'
 import { rankNodes } from '#contracts/best-nodes.ts'
 import type { TrustRequest } from '#deploy/verify/exemptions.ts'

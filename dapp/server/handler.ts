@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname } from 'node:path'
-import type { ContractName } from '#client/typed-calls.ts'
+import type { ContractName } from '#client/abi/typed-calls.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { record, text } from '#common/schema.ts'

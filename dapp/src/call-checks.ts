@@ -1,7 +1,7 @@
 // What the page checks about a call before it asks the wallet to sign it.
 import { dataSlice, MaxUint256 } from 'ethers'
-import type { Call } from '#client/actions.ts'
-import { getInterface, splitWords } from '#client/contracts.ts'
+import { getInterface, splitWords } from '#client/abi/contracts.ts'
+import type { Call } from '#client/calls/actions.ts'
 import { getLatestView, type Network } from '#client/network.ts'
 
 const TOKENS = ['stakingPool', 'cdt'] as const

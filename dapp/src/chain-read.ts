@@ -2,7 +2,7 @@
 import { useSignal, useSignalEffect } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import type { BlockView, Network } from '#client/network.ts'
-import type { Overview } from '#client/queries.ts'
+import type { Overview } from '#client/reads/queries.ts'
 import { findReading, getMoment, setReading } from './freshness.ts'
 import { explainReadError, store } from './state.ts'
 

@@ -1,6 +1,6 @@
 import { formatEther } from 'ethers'
-import type { MemberPay } from '#client/producers.ts'
-import type { Period } from '#client/wait-times.ts'
+import type { MemberPay } from '#client/reads/producers.ts'
+import type { Period } from '#client/reads/wait-times.ts'
 import { ROUNDING_TOLERANCE } from '#common/amounts.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 

@@ -1,6 +1,6 @@
 import type { BlockView, Network } from '#client/network.ts'
-import { type BalanceProof, type OpenedProof, openLastBalanceProof } from '#client/proof-of-reserves.ts'
-import type { Overview } from '#client/queries.ts'
+import { type BalanceProof, type OpenedProof, openLastBalanceProof } from '#client/reads/proof-of-reserves.ts'
+import type { Overview } from '#client/reads/queries.ts'
 import { createReadCache } from './cache.ts'
 
 const readCached = createReadCache<OpenedProof | undefined>()

@@ -1,7 +1,7 @@
 import { Signature, TypedDataEncoder, verifyTypedData } from 'ethers'
-import type { Permit } from '#client/actions.ts'
+import type { Permit } from '#client/calls/actions.ts'
+import { isDeclined } from '#client/messages/wallet-errors.ts'
 import { getLatestView, type Network } from '#client/network.ts'
-import { isDeclined } from '#client/wallet-errors.ts'
 import { assertSameDeployment, isContractCode } from './send.ts'
 import { type Connection, canBatch } from './wallet.ts'
 

@@ -1,4 +1,4 @@
-import { getWithdrawalRequests, type WithdrawalRequest } from '#client/queries.ts'
+import { getWithdrawalRequests, type WithdrawalRequest } from '#client/reads/queries.ts'
 import { useChainRead } from './chain-read.ts'
 import { store } from './state.ts'
 

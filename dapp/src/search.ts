@@ -1,5 +1,5 @@
-import { isClosed } from '#client/network-state.ts'
-import type { PackedPool } from '#client/pool-lifecycle.ts'
+import type { PackedPool } from '#client/reads/pool-lifecycle.ts'
+import { isClosed } from '#client/rules/network-state.ts'
 import { parseId } from './format.ts'
 import { getStageName } from './stages.ts'
 

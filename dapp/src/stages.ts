@@ -1,4 +1,4 @@
-import type { PoolStage } from '#client/stages.ts'
+import type { PoolStage } from '#client/rules/stages.ts'
 
 /** The stages of a pool in order, each with its name and description on the page. */
 export const STAGES: readonly (readonly [stage: PoolStage, name: string, note: string])[] = [

@@ -1,5 +1,5 @@
-import { isClosed, type Pool } from '#client/network-state.ts'
-import { getTermEnd } from '#client/pool-lifecycle.ts'
+import { getTermEnd } from '#client/reads/pool-lifecycle.ts'
+import { isClosed, type Pool } from '#client/rules/network-state.ts'
 import { formatDate, formatDateTime } from './format.ts'
 import { store } from './state.ts'
 

@@ -1,8 +1,8 @@
 import { AbiCoder, keccak256 } from 'ethers'
-import { getInterface, toPlainObject } from '#client/contracts.ts'
-import { findCreations } from '#client/creations.ts'
+import { getInterface, toPlainObject } from '#client/abi/contracts.ts'
+import { findCreations } from '#client/deployment/creations.ts'
+import { deriveAddresses, listFalseAddresses } from '#client/deployment/origin.ts'
 import { getLatestView, type Network } from '#client/network.ts'
-import { deriveAddresses, listFalseAddresses } from '#client/origin.ts'
 import { isLocalChain, isTestChain } from '#common/local-chain.ts'
 import type { SourceManifest } from './source-manifest.ts'
 

@@ -1,6 +1,6 @@
 // The deployments that are trusted without their creation transactions. Unlike trust.ts, this loads no contract code.
 
-import { findPublishedRegistry } from '#client/registries.ts'
+import { findPublishedRegistry } from '#client/deployment/registries.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { DeployError } from '../errors.ts'
 

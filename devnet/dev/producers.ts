@@ -1,5 +1,5 @@
 // What the simulated producers of `npm run dev` do by themselves: they check in, and hand pools on when terms end.
-import { claimPay } from '#client/actions.ts'
+import { claimPay } from '#client/calls/actions.ts'
 import { BINDINGS } from '#deploy/plan.ts'
 import { GWEI, hasValidator, readPools, readValidatorBalance } from '#sdk/testing/balance-proofs.ts'
 import { buildBalanceLeaves } from '#sdk/testing/beacon-state.ts'

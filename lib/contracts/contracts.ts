@@ -1,6 +1,6 @@
 import { dataLength, keccak256 } from 'ethers'
-import { createContractReader, getInterface } from '#client/contracts.ts'
-import type { Deployment } from '#client/deployment.ts'
+import { createContractReader, getInterface } from '#client/abi/contracts.ts'
+import type { Deployment } from '#client/deployment/deployment.ts'
 import type { Hex } from '#common/ids.ts'
 import { requestAtBlock } from '#ethereum/execution/at-block.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'

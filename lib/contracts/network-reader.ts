@@ -1,5 +1,5 @@
-import type { NetworkState } from '#client/network-state.ts'
-import type { PackedPool } from '#client/pool-lifecycle.ts'
+import type { PackedPool } from '#client/reads/pool-lifecycle.ts'
+import type { NetworkState } from '#client/rules/network-state.ts'
 import type { PoolId, ProducerId } from '#common/ids.ts'
 import { readPackedPools } from './packed-pools.ts'
 import type { Contracts, NetworkReader } from './ports.ts'

@@ -1,4 +1,4 @@
-import { type PackedPool, unpackPool } from '#client/pool-lifecycle.ts'
+import { type PackedPool, unpackPool } from '#client/reads/pool-lifecycle.ts'
 import type { Contracts } from './ports.ts'
 
 /** Packed pools per call. ethers needs a few milliseconds to decode this many. */

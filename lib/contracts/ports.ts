@@ -1,8 +1,8 @@
-import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment.ts'
-import type { LastIds, NetworkState, Pool, Producer } from '#client/network-state.ts'
-import type { PackedPool } from '#client/pool-lifecycle.ts'
-import type { ErrorName } from '#client/reverts.ts'
-import type { ContractName, MethodArgs, MethodName, MethodResult } from '#client/typed-calls.ts'
+import type { ContractName, MethodArgs, MethodName, MethodResult } from '#client/abi/typed-calls.ts'
+import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment/deployment.ts'
+import type { ErrorName } from '#client/messages/reverts.ts'
+import type { PackedPool } from '#client/reads/pool-lifecycle.ts'
+import type { LastIds, NetworkState, Pool, Producer } from '#client/rules/network-state.ts'
 import type { Address, Hex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
 

@@ -1,3 +1,5 @@
+import type { MethodName } from '#client/abi/typed-calls.ts'
+import { parsePool, parseProducer } from '#client/abi/views.ts'
 import {
   type LastIds,
   MAX_IDS,
@@ -5,9 +7,7 @@ import {
   type Pool,
   type Producer,
   splitIntoPages,
-} from '#client/network-state.ts'
-import type { MethodName } from '#client/typed-calls.ts'
-import { parsePool, parseProducer } from '#client/views.ts'
+} from '#client/rules/network-state.ts'
 import type { Hex, PoolId, ProducerId } from '#common/ids.ts'
 import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'

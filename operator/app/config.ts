@@ -1,4 +1,4 @@
-import { UNATTENDED_MAX_GAS_PRICE } from '#client/gas.ts'
+import { UNATTENDED_MAX_GAS_PRICE } from '#client/rules/gas.ts'
 import type { Address } from '#common/ids.ts'
 import { type GasLimits, MAX_URGENCY } from '#contracts/ports.ts'
 

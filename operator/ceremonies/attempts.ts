@@ -1,6 +1,6 @@
-import { computeThreshold } from '#client/cluster.ts'
-import type { DeploymentParameters } from '#client/deployment.ts'
-import type { OpenCeremony, Pool } from '#client/network-state.ts'
+import type { DeploymentParameters } from '#client/deployment/deployment.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
+import type { OpenCeremony, Pool } from '#client/rules/network-state.ts'
 import type { Epoch, MemberIndex } from '#common/ids.ts'
 
 /** The epoch in which a ceremony was drawn, and the last epoch in which its result is sure to be accepted. */

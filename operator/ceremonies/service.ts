@@ -1,4 +1,4 @@
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
 import { sleep } from '#common/time.ts'

@@ -1,5 +1,5 @@
-import type { Producer } from '#client/network-state.ts'
 import type { CeremonyStage } from '#client/operator/ceremony-stages.ts'
+import type { Producer } from '#client/rules/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type {
   BlsSignature,

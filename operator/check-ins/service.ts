@@ -1,6 +1,6 @@
-import type { Producer } from '#client/network-state.ts'
 import type { CheckInObstacle } from '#client/operator/check-ins.ts'
 import type { Finding } from '#client/operator/status.ts'
+import type { Producer } from '#client/rules/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { type ChainFollower, type ChainView, type Contracts, DEADLINE_URGENCY } from '#contracts/ports.ts'

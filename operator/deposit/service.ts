@@ -1,5 +1,5 @@
-import { findMemberIndex } from '#client/cluster.ts'
-import type { Pool } from '#client/network-state.ts'
+import { findMemberIndex } from '#client/rules/cluster.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
 import type { TaskOutcome } from '#common/tasks.ts'

@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { EcdsaSignature, MemberIndex } from '#common/ids.ts'
 import type { ParticipationKind } from '../protocol/messages/participation.ts'
 import {

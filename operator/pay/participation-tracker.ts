@@ -1,4 +1,4 @@
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { EcdsaSignature, Epoch, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'

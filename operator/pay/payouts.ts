@@ -1,5 +1,5 @@
-import { CLAIM_GAS, MIN_CLAIM_RATIO } from '#client/gas.ts'
-import type { Pool } from '#client/network-state.ts'
+import { CLAIM_GAS, MIN_CLAIM_RATIO } from '#client/rules/gas.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Epoch, PoolId } from '#common/ids.ts'
 import { type Call, type ChainView, DEADLINE_URGENCY } from '#contracts/ports.ts'
 import { computeRank, getBlocksUntilTurn } from '#upkeep/state/turns.ts'

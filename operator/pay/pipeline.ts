@@ -1,4 +1,4 @@
-import { findMemberIndex } from '#client/cluster.ts'
+import { findMemberIndex } from '#client/rules/cluster.ts'
 import type { Clock } from '#common/clock.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { MemberIndex, ProducerId } from '#common/ids.ts'

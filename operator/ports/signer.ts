@@ -1,4 +1,4 @@
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type {
   Address,
   EcdsaSignature,

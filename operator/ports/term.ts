@@ -1,4 +1,4 @@
-import type { MethodArgs } from '#client/typed-calls.ts'
+import type { MethodArgs } from '#client/abi/typed-calls.ts'
 import type { PoolId } from '#common/ids.ts'
 
 type EndTermArgs = MethodArgs<'ceremonies', 'endTerm'>

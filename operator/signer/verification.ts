@@ -19,7 +19,7 @@ const recordFile = record({
 })
 type SignedRecord = Infer<typeof recordFile>
 
-/** All addresses of the deployment follow from `origin` (lib/client/origin.ts). */
+/** All addresses of the deployment follow from `origin` (lib/client/deployment/origin.ts). */
 export type VerificationRecord = Omit<SignedRecord, 'signature'>
 
 /** Names a deployment. `chainId` is decimal. */

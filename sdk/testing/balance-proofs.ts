@@ -1,6 +1,6 @@
 import { formatEther, ZeroHash } from 'ethers'
 import { getLatestView } from '../../lib/client/network.ts'
-import { getPackedPools, type PoolState, sumSentInStage } from '../../lib/client/pool-lifecycle.ts'
+import { getPackedPools, type PoolState, sumSentInStage } from '../../lib/client/reads/pool-lifecycle.ts'
 import {
   buildBalanceLeaves,
   getPendingDepositGindex,

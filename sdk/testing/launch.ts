@@ -3,8 +3,8 @@ import { MAINNET } from '../../deploy/known-chains.ts'
 import mainnet from '../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { BINDINGS, type NetworkPlan, planCreations, predictAddresses } from '../../deploy/plan.ts'
 import { getLatestView } from '../../lib/client/network.ts'
-import { getProducers, listAllIds } from '../../lib/client/pool-lifecycle.ts'
-import { getOverview } from '../../lib/client/queries.ts'
+import { getProducers, listAllIds } from '../../lib/client/reads/pool-lifecycle.ts'
+import { getOverview } from '../../lib/client/reads/queries.ts'
 import systemContracts from '../../lib/ethereum/execution/system-contracts.json' with { type: 'json' }
 import { proveBalances } from './balance-proofs.ts'
 import { FINALIZED_EPOCH_GINDEX, getRandaoMixGindex, toChunk } from './beacon-state.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { assertPageReadable } from '#test/support/browser/checks.ts'
 import {

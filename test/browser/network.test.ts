@@ -5,7 +5,7 @@ import { BASELINE } from '#client/economics/assumptions.ts'
 import { toModelNetwork } from '#client/economics/network.ts'
 import { computeExcessEarnings } from '#client/economics/producer.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
-import { getOverview } from '#client/queries.ts'
+import { getOverview } from '#client/reads/queries.ts'
 import { formatAmount, formatDate, formatFixed, shortenAddress } from '#dapp/src/format.ts'
 import {
   type ActiveNetwork,

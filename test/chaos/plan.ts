@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Random } from '#test/support/simulation/random.ts'
 
 const MEMBERS = 4

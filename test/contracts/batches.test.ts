@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { AbiCoder, keccak256, toBeHex } from 'ethers'
 import { network } from 'hardhat'
-import { claimInBatches } from '#client/actions.ts'
+import { claimInBatches } from '#client/calls/actions.ts'
 import type { Network as ClientNetwork } from '#client/network.ts'
 import { proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'
 import { withdraw } from '#upkeep/tasks/withdrawals.ts'

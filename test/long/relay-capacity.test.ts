@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import { RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { modelRelays, type RelayScenario } from '#test/support/p2p/relay-model.ts'
 

@@ -1,5 +1,5 @@
 /*
- * The cluster that all models share. N, T and F come from lib/client/cluster.ts.
+ * The cluster that all models share. N, T and F come from lib/client/rules/cluster.ts.
  *
  * The F faulty members sign everything, and show it to any member. So a model counts them, and
  * plays only the honest members. Each honest member is one process.

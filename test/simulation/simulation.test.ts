@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeMaxFaulty } from '#client/cluster.ts'
+import { computeMaxFaulty } from '#client/rules/cluster.ts'
 import { createHashCrypto } from '#test/support/simulation/crypto.ts'
 import { runSeed } from '#test/support/simulation/run.ts'
 import { describeFailure, runSeeds } from '#test/support/simulation/seeds.ts'

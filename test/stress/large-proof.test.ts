@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import { type LargeProofOptions, simulateLargeProof } from '#test/support/simulation/large-proof.ts'
 
 const GWEI = 10n ** 9n

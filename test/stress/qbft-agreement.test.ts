@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
+import { computeMaxFaulty, computeThreshold } from '#client/rules/cluster.ts'
 import { QbftEngine } from '#operator/protocol/qbft/engine.ts'
 import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
 import type { PreparedCertificate, QbftEffect, QbftMessage } from '#operator/protocol/qbft/types.ts'

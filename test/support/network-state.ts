@@ -1,4 +1,4 @@
-import { isEligible, type NetworkState, type Pool, type Producer } from '#client/network-state.ts'
+import { isEligible, type NetworkState, type Pool, type Producer } from '#client/rules/network-state.ts'
 import type { Address, Epoch, Gwei, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
 
 /** Returns a pool that was just requested, with these changes. */

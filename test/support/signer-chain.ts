@@ -1,4 +1,4 @@
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Address, Epoch, PoolId, ProducerId, Root, Slot } from '#common/ids.ts'
 import type { Call } from '#contracts/ports.ts'
 import type { OperatorMessage } from '#operator/ports/operator-messages.ts'

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ErrorFragment, type JsonFragment } from 'ethers'
-import type { ContractName } from '#client/typed-calls.ts'
+import type { ContractName } from '#client/abi/typed-calls.ts'
 import { BINDINGS } from '#deploy/plan.ts'
 import { type AstNode, isNode, walk } from './ast.ts'
 

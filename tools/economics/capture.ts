@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 
 /** An exact chance. */
 export type Chance = { readonly ways: bigint; readonly of: bigint }

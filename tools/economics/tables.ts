@@ -1,4 +1,3 @@
-import { computeThreshold } from '#client/cluster.ts'
 import {
   BASELINE,
   BASELINE_LEVERAGE,
@@ -18,6 +17,7 @@ import {
   computeLargeNetworkSize,
   getMaxStakerLeverage,
 } from '#client/economics/producer.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import { CLUSTER_SIZES, computeOdds, toNumber } from './capture.ts'
 import { INFLOWS, LAUNCH_SIZES, modelGrowth, modelLaunch, SHORT_QUEUE_DAYS, YEARS } from './growth.ts'
 import { PEERS, peerReturn } from './peers.ts'

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
-import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
-import { TAKEOVER_DELAY } from '#client/network-state.ts'
+import { computeMaxFaulty, computeThreshold } from '#client/rules/cluster.ts'
+import { TAKEOVER_DELAY } from '#client/rules/network-state.ts'
 import { booksProof } from './books.ts'
 import { BOOKS_FAULTS, SHARES_FAULTS } from './faults.ts'
 import type { Proof } from './proof.ts'

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { appendFileSync, cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { ContractName } from '#client/typed-calls.ts'
+import type { ContractName } from '#client/abi/typed-calls.ts'
 import { BINDINGS } from '#deploy/plan.ts'
 import { findCallErrors } from '../contracts/call-errors.ts'
 

@@ -1,10 +1,10 @@
 // Looks for the producers that an old owner keeps, such as those of other data directories.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { getAddress } from 'ethers'
-import { formatError } from '#client/format-error.ts'
+import { formatError } from '#client/messages/format-error.ts'
 import { getLatestView, toNetwork } from '#client/network.ts'
-import { findProducersOf } from '#client/producers.ts'
-import { getOverview } from '#client/queries.ts'
+import { findProducersOf } from '#client/reads/producers.ts'
+import { getOverview } from '#client/reads/queries.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
 import { formatIds } from '#common/text.ts'
 import { formatProducerFlags } from '../shared/attempts.ts'

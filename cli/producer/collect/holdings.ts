@@ -1,6 +1,6 @@
+import { parseProducer } from '#client/abi/views.ts'
 import { type BlockView, getLatestView, type Network, readEach } from '#client/network.ts'
-import { getStanding } from '#client/network-state.ts'
-import { parseProducer } from '#client/views.ts'
+import { getStanding } from '#client/rules/network-state.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
 import { toProducerId } from '#common/parse.ts'
 

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander'
 import { getAddress } from 'ethers'
-import { encodeCall } from '#client/contracts.ts'
+import { encodeCall } from '#client/abi/contracts.ts'
 import type { Network } from '#client/network.ts'
 import { formatEth, min } from '#common/amounts.ts'
 import type { Address, Hex } from '#common/ids.ts'

@@ -1,6 +1,6 @@
 // The checks of the beacon nodes and execution clients.
 
-import { readDeployment } from '#client/deployment.ts'
+import { readDeployment } from '#client/deployment/deployment.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Address } from '#common/ids.ts'
 import { createReader } from '#contracts/contracts.ts'

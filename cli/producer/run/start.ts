@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { createPageLoader } from '#cli/page/loader.ts'
 import { checkRecords } from '#cli/support/records.ts'
-import { assertAddresses, toDeployment } from '#client/deployment.ts'
+import { assertAddresses, toDeployment } from '#client/deployment/deployment.ts'
 import type { Log } from '#common/log.ts'
 import { createStatusPageHandler } from '#dapp/server/handler.ts'
 import { assertDeclaredChain, findExemption } from '#deploy/verify/exemptions.ts'

@@ -1,4 +1,4 @@
-import type { DeploymentParameters } from '#client/deployment.ts'
+import type { DeploymentParameters } from '#client/deployment/deployment.ts'
 import { ALL_COLUMNS, computeCustodyGb, estimateColumns } from '#client/economics/custody.ts'
 import { EPOCHS_PER_DAY } from '#client/economics/network.ts'
 import { getData } from '#ethereum/beacon/api/rest.ts'

@@ -1,5 +1,5 @@
 import { isError, ZeroAddress } from 'ethers'
-import { decodeRevert } from '#client/reverts.ts'
+import { decodeRevert } from '#client/messages/reverts.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
 import { toAddress } from '#common/parse.ts'
 import { buildProducersCall, type Chain } from './producer.ts'

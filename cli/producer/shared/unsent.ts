@@ -5,7 +5,7 @@ import type { PrintFlags } from '#cli/support/flags.ts'
 import { printTransaction } from '#cli/support/print.ts'
 import { writeSafeBatch } from '#cli/support/safe-batch.ts'
 import { simulate } from '#cli/support/simulate.ts'
-import { formatError } from '#client/format-error.ts'
+import { formatError } from '#client/messages/format-error.ts'
 import { isRevert } from '#rpc/revert.ts'
 import type { UnsentTransaction } from './producer.ts'
 

@@ -1,6 +1,6 @@
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect, useId } from 'preact/hooks'
-import { explainError } from '#client/refusals.ts'
+import { explainError } from '#client/messages/refusals.ts'
 import { formatExactEth } from '#common/amounts.ts'
 import { formatAmount, formatTokens } from '../format.ts'
 import { formatAmountInput, listAmountReadings } from '../typed-amount.ts'

@@ -11,7 +11,7 @@ import {
   getMaxStakerLeverage,
 } from '#client/economics/producer.ts'
 import type { Network } from '#client/network.ts'
-import type { Overview } from '#client/queries.ts'
+import type { Overview } from '#client/reads/queries.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { isBondLost } from '../dust.ts'
 import { formatPercent } from '../format.ts'

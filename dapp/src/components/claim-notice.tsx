@@ -1,4 +1,4 @@
-import { isDust } from '#client/queries.ts'
+import { isDust } from '#client/reads/queries.ts'
 import { formatAmount } from '../format.ts'
 import { sumClaimable, useWithdrawalRequests } from '../requests.ts'
 import { store } from '../state.ts'

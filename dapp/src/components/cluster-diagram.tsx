@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 
 /** The diagram is drawn around (0, 0), in a square that reaches this far in each direction. */
 const EXTENT = 120

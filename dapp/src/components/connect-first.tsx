@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { explainError } from '#client/refusals.ts'
+import { explainError } from '#client/messages/refusals.ts'
 import { getChainName, getOwnChainName } from '../format.ts'
 import { needsWallet, pageChainId, readsPublicNode, store } from '../state.ts'
 import { connection, switchChain, UNLOCK_HINT } from '../wallet.ts'

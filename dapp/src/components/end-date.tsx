@@ -1,4 +1,4 @@
-import { END_DATE_NOTICE } from '#client/notices.ts'
+import { END_DATE_NOTICE } from '#client/messages/notices.ts'
 
 /** Belongs above the button of every form that pays ETH in. */
 export function EndDate() {

@@ -1,5 +1,5 @@
-import { getPausedProofs, hasUnrecordedProof } from '#client/history.ts'
-import { convertToAssets, type Overview } from '#client/queries.ts'
+import { getPausedProofs, hasUnrecordedProof } from '#client/reads/price-history.ts'
+import { convertToAssets, type Overview } from '#client/reads/queries.ts'
 import { useChainRead } from '../chain-read.ts'
 import { formatDateTime, formatFixed } from '../format.ts'
 import { getLogInterval, orWithoutLogs } from '../old-logs.ts'

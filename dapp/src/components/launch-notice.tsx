@@ -7,7 +7,7 @@ const MIN_INTERVAL = 24
 export function LaunchNotice() {
   const text = useChainRead(async ({ parameters }, view, { time }) => {
     // It brings the readers of pools and producers along, for which the first screen should not wait.
-    const { describeLaunch, getLaunch } = await import('#client/launch.ts')
+    const { describeLaunch, getLaunch } = await import('#client/reads/launch.ts')
     const launch = await getLaunch(view, Number(parameters.minProducers), time)
     return launch && describeLaunch(launch, Number(parameters.minProducers), time)
   }, MIN_INTERVAL)

@@ -1,4 +1,4 @@
-import type { Notice } from '#client/notices.ts'
+import type { Notice } from '#client/messages/notices.ts'
 import { Fact } from './fact.tsx'
 
 /** Shows a list of headings, each with a sentence or two. */

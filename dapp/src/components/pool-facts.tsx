@@ -1,4 +1,4 @@
-import { isClosed, type Pool } from '#client/network-state.ts'
+import { isClosed, type Pool } from '#client/rules/network-state.ts'
 import { WEI_PER_GWEI } from '#common/amounts.ts'
 import { formatAmount } from '../format.ts'
 import { describeTerm } from '../terms.ts'

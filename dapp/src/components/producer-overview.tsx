@@ -1,5 +1,5 @@
+import { END_DATE_NOTICE, type Notice } from '#client/messages/notices.ts'
 import type { Network } from '#client/network.ts'
-import { END_DATE_NOTICE, type Notice } from '#client/notices.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { formatAmount } from '../format.ts'
 import { store } from '../state.ts'

@@ -1,5 +1,5 @@
-import { type BondedProducer, getProducers } from '#client/pool-lifecycle.ts'
-import { type DrawObstacle, findDrawObstacle, findProducersOf } from '#client/producers.ts'
+import { type BondedProducer, getProducers } from '#client/reads/pool-lifecycle.ts'
+import { type DrawObstacle, findDrawObstacle, findProducersOf } from '#client/reads/producers.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { useChainRead } from '../chain-read.ts'
 import { formatFixed } from '../format.ts'

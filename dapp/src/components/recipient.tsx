@@ -1,4 +1,4 @@
-import { CONTRACTS } from '#client/contracts.ts'
+import { CONTRACTS } from '#client/abi/contracts.ts'
 import { toSolidityName } from '../format.ts'
 import { store } from '../state.ts'
 

@@ -1,6 +1,6 @@
 import type { Penalty } from '#client/ledger/penalties.ts'
-import type { Pool, ProducerRecord } from '#client/network-state.ts'
-import { type DrawObstacle, findDrawObstacle, type PaidTerm } from '#client/producers.ts'
+import { type DrawObstacle, findDrawObstacle, type PaidTerm } from '#client/reads/producers.ts'
+import type { Pool, ProducerRecord } from '#client/rules/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { formatDate, formatDateTime, formatFixed, formatFullTime, formatMegabytes, formatPercent } from '../format.ts'

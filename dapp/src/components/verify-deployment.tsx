@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { explainError } from '#client/refusals.ts'
+import { explainError } from '#client/messages/refusals.ts'
 import { readsPublicNode, store } from '../state.ts'
 import { type Verdict, verify } from '../verify.ts'
 import { Command } from './command.tsx'

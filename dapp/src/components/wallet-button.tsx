@@ -1,6 +1,6 @@
 import { signal, useSignal } from '@preact/signals'
 import { useRef } from 'preact/hooks'
-import { explainError } from '#client/refusals.ts'
+import { explainError } from '#client/messages/refusals.ts'
 import { shortenAddress } from '../format.ts'
 import { isWrongChain, store } from '../state.ts'
 import {

@@ -1,5 +1,5 @@
-import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/proof-of-reserves.ts'
-import type { Overview } from '#client/queries.ts'
+import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/reads/proof-of-reserves.ts'
+import type { Overview } from '#client/reads/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { useChainRead } from '../chain-read.ts'
 import { Hero } from '../components/hero.tsx'

@@ -1,5 +1,5 @@
 import type { JsonRpcProvider } from 'ethers'
-import { POOL_STAGES } from '#client/stages.ts'
+import { POOL_STAGES } from '#client/rules/stages.ts'
 import type { Contracts } from '../contracts.ts'
 import type { BeaconApi, Header } from './beacon-api.ts'
 import { createEventReader } from './events.ts'

@@ -1,4 +1,4 @@
-import { MIN_CLAIM_RATIO } from '../gas.ts'
+import { MIN_CLAIM_RATIO } from '../rules/gas.ts'
 import { CHECK_INS_PER_VALIDITY, KEY_YEARS } from './assumptions.ts'
 import measured from './measured-gas.json' with { type: 'json' }
 import { DAYS_PER_YEAR, type ModelNetwork } from './network.ts'

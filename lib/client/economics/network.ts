@@ -1,4 +1,4 @@
-import { computeThreshold } from '../cluster.ts'
+import { computeThreshold } from '../rules/cluster.ts'
 
 /** Epochs in a day of mainnet. */
 export const EPOCHS_PER_DAY = 225

@@ -2,7 +2,7 @@
 import type { Log } from 'ethers'
 import { createContradictionError } from '#rpc/missing-logs.ts'
 import { readEach } from '../network.ts'
-import { splitIntoPages } from '../network-state.ts'
+import { splitIntoPages } from '../rules/network-state.ts'
 import { type Books, isInPeriod } from './books.ts'
 import { IDS_PER_FILTER, type RequestLogs } from './requests.ts'
 import { readMove, readRequested, readTransfer, toAddress, toTopic, ZERO_TOPIC } from './topics.ts'

@@ -1,6 +1,6 @@
-import { getEventLogs } from '../events.ts'
+import { getEventLogs } from '../logs/events.ts'
 import type { BlockView, Network } from '../network.ts'
-import { convertToAssets } from '../queries.ts'
+import { convertToAssets } from '../reads/queries.ts'
 import { openBooks, readChecked } from './books.ts'
 import { readPrices } from './prices.ts'
 import { readPenalized } from './topics.ts'

@@ -1,7 +1,7 @@
 // Turns a period into blocks.
 import { isLocalChain } from '#common/local-chain.ts'
 import { ClientError } from '../errors.ts'
-import type { Header } from '../log-cache.ts'
+import type { Header } from '../logs/log-cache.ts'
 import { type BlockView, isBlockStale, type Network } from '../network.ts'
 
 /** A period in seconds since 1970. Without an end, it reaches the deployment or the view's block. */

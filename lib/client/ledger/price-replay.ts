@@ -1,8 +1,8 @@
 // BondEther.sol's share price between two balance proofs, without any I/O. Amounts are in wei, and times in seconds.
 import { ceilDiv, min } from '#common/amounts.ts'
-import type { Price } from '../history.ts'
 import type { Network } from '../network.ts'
-import { convertToAssets } from '../queries.ts'
+import type { Price } from '../reads/price-history.ts'
+import { convertToAssets } from '../reads/queries.ts'
 
 const PPM = 1_000_000n
 const ETHER = 10n ** 18n

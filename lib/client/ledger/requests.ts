@@ -4,8 +4,8 @@ import type { Log } from 'ethers'
 import { compareLogs } from '#rpc/logs.ts'
 import { createContradictionError } from '#rpc/missing-logs.ts'
 import { readEach } from '../network.ts'
-import { splitIntoPages } from '../network-state.ts'
-import { computeExitFee, convertToAssets } from '../queries.ts'
+import { computeExitFee, convertToAssets } from '../reads/queries.ts'
+import { splitIntoPages } from '../rules/network-state.ts'
 import { type Books, isInPeriod, toBlockEnd } from './books.ts'
 import {
   readClaimed,

@@ -1,8 +1,8 @@
 // Turns the events of a stake or a bond into a statement: the opening, the events with the rewards between them, and the
 // closing. Amounts are in wei.
 import { compareLogs, type Place } from '#rpc/logs.ts'
-import type { Price } from '../history.ts'
-import { convertToAssets } from '../queries.ts'
+import type { Price } from '../reads/price-history.ts'
+import { convertToAssets } from '../reads/queries.ts'
 import { type Books, isInPeriod, toBlockEnd } from './books.ts'
 import { readPrices } from './prices.ts'
 import type { Dated } from './rows.ts'

@@ -2,7 +2,7 @@
 // seconds for a busy account.
 import { getAddress, type Log, toBeHex, zeroPadValue } from 'ethers'
 import { createContradictionError } from '#rpc/missing-logs.ts'
-import { getEventTopic } from '../events.ts'
+import { getEventTopic } from '../logs/events.ts'
 
 /** Returns the first topic of each event. */
 export const listTopics = () => ({

@@ -1,7 +1,7 @@
 // Explains each movement of an account's bETH and wBondETH. The contracts emit their logs in a fixed order, so the
 // neighbors of a `Transfer` show what it was for.
 import type { Log } from 'ethers'
-import { computeExitFee } from '../queries.ts'
+import { computeExitFee } from '../reads/queries.ts'
 import type { Books } from './books.ts'
 import type { AccountEvent, PlainStakeType } from './rows.ts'
 import type { Entry } from './statement.ts'

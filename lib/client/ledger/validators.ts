@@ -2,7 +2,7 @@
 import type { Log } from 'ethers'
 import { compareLogs, type Place } from '#rpc/logs.ts'
 import { createContradictionError } from '#rpc/missing-logs.ts'
-import { getPackedPools } from '../pool-lifecycle.ts'
+import { getPackedPools } from '../reads/pool-lifecycle.ts'
 import { type Books, toBlockEnd } from './books.ts'
 import type { Proof } from './proofs.ts'
 import { readPoolDeposited, readProof, readTopic } from './topics.ts'

@@ -1,4 +1,4 @@
-import { getEventLogs } from '../events.ts'
+import { getEventLogs } from '../logs/events.ts'
 import type { BlockView, Network } from '../network.ts'
 import type { AccountHistory, ProducerHistory } from './rows.ts'
 

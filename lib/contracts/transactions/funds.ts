@@ -1,7 +1,7 @@
 // What the operator key can pay for. The functions apply the sender's own rules for the gas limit, the fees and the
 // budget, so that a call that fits here is one that the sender offers and the execution client accepts.
 
-import { MAX_CALL_GAS } from '#client/batch.ts'
+import { MAX_CALL_GAS } from '#client/rules/batch.ts'
 import { max, min } from '#common/amounts.ts'
 import { capFirstFees, getMinFeePerGas } from '#ethereum/transactions/fees.ts'
 import { computeGasLimit } from '#rpc/gas-limit.ts'

@@ -1,4 +1,4 @@
-import { decodeRevert } from '#client/reverts.ts'
+import { decodeRevert } from '#client/messages/reverts.ts'
 import { isOutbid } from '#ethereum/transactions/fees.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { isRevert } from '#rpc/revert.ts'

@@ -1,4 +1,4 @@
-import type { MethodArgs } from '#client/typed-calls.ts'
+import type { MethodArgs } from '#client/abi/typed-calls.ts'
 import { WEI_PER_GWEI } from '#common/amounts.ts'
 import type { Call } from '#contracts/ports.ts'
 import { type AnchoredState, FAR_FUTURE_EPOCH, getStateEpoch, toStateArgs } from '#ethereum/proofs/anchored-state.ts'

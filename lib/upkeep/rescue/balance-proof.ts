@@ -1,5 +1,5 @@
-import type { Call } from '#client/actions.ts'
-import { describeRevert } from '#client/reverts.ts'
+import type { Call } from '#client/calls/actions.ts'
+import { describeRevert } from '#client/messages/reverts.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
 import { retryWhileHeldBack } from '#ethereum/transactions/quote.ts'

@@ -1,5 +1,5 @@
-import { EMPTY_BALANCE } from '#client/network-state.ts'
-import { describeRevert } from '#client/reverts.ts'
+import { describeRevert } from '#client/messages/reverts.ts'
+import { EMPTY_BALANCE } from '#client/rules/network-state.ts'
 import { formatEth } from '#common/amounts.ts'
 import { formatRoughDuration, formatTime } from '#common/text.ts'
 import type { TransactionOutcome } from '#contracts/ports.ts'

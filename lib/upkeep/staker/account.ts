@@ -1,7 +1,7 @@
 import type { TransactionReceipt } from 'ethers'
-import type { Call } from '#client/actions.ts'
+import type { Call } from '#client/calls/actions.ts'
+import { explainRevert } from '#client/messages/reverts.ts'
 import type { Network } from '#client/network.ts'
-import { explainRevert } from '#client/reverts.ts'
 import { OpenPoolsError } from '#common/errors.ts'
 import { assertBalance } from '#ethereum/transactions/transact.ts'
 

@@ -1,4 +1,4 @@
-import { MAX_IDS } from '#client/network-state.ts'
+import { MAX_IDS } from '#client/rules/network-state.ts'
 import type { Contracts } from '#contracts/ports.ts'
 import { ChainError } from '#rpc/errors.ts'
 

@@ -1,5 +1,5 @@
-import { EMPTY_BALANCE, type Pool } from '#client/network-state.ts'
-import { POOL_STAGES, type PoolStage } from '#client/stages.ts'
+import { EMPTY_BALANCE, type Pool } from '#client/rules/network-state.ts'
+import { POOL_STAGES, type PoolStage } from '#client/rules/stages.ts'
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
 
 /** A pool's progress through its lifecycle, either as the contracts know it or as a beacon state shows it. */

@@ -1,5 +1,5 @@
-import type { DeploymentParameters } from '#client/deployment.ts'
-import type { Pool } from '#client/network-state.ts'
+import type { DeploymentParameters } from '#client/deployment/deployment.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import { toEpoch } from '#common/parse.ts'
 import { isFinalizing } from '../state/stability.ts'
 import { readTurnout, type Turnout } from '../state/turnout.ts'

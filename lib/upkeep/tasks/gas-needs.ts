@@ -1,4 +1,4 @@
-import { estimateBalanceProofGas, SLASHINGS_PROOF_GAS, SNAPSHOT_GAS } from '#client/gas.ts'
+import { estimateBalanceProofGas, SLASHINGS_PROOF_GAS, SNAPSHOT_GAS } from '#client/rules/gas.ts'
 import { WEI_PER_GWEI } from '#common/amounts.ts'
 import type { GasFunds, GasLimits } from '#contracts/ports.ts'
 import { CHECK_IN_RESERVE, findLowest, getRemainingBudget, isWithinLimits } from '#contracts/transactions/funds.ts'

@@ -1,4 +1,4 @@
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import type { PoolId } from '#common/ids.ts'
 import { MAX_EXIT_REQUESTS, type Task, type TaskContext, withDeadlineUrgency } from '../task.ts'
 import { returnPay } from './chores.ts'

@@ -1,5 +1,5 @@
-import { isClosed, type Pool, splitIntoPages } from '#client/network-state.ts'
-import type { PackedPool } from '#client/pool-lifecycle.ts'
+import type { PackedPool } from '#client/reads/pool-lifecycle.ts'
+import { isClosed, type Pool, splitIntoPages } from '#client/rules/network-state.ts'
 import type { PublicKey, ValidatorIndex } from '#common/ids.ts'
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import { computePoolStatus, isAheadOf } from '../state/validators.ts'

@@ -1,4 +1,4 @@
-import { MIN_CLAIM_RATIO } from '#client/gas.ts'
+import { MIN_CLAIM_RATIO } from '#client/rules/gas.ts'
 import type { Address } from '#common/ids.ts'
 import type { Call } from '#contracts/ports.ts'
 import { canAfford, fitBatch, read, type Task, type TaskContext } from '../task.ts'

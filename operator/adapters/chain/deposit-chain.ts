@@ -1,5 +1,5 @@
 import type { Interface } from 'ethers'
-import type { Deployment } from '#client/deployment.ts'
+import type { Deployment } from '#client/deployment/deployment.ts'
 import { toRoot } from '#common/parse.ts'
 import { toTransactionRequest } from '#contracts/contracts.ts'
 import type { TransactionSender } from '#contracts/transactions/sender.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { NetworkState } from '#client/network-state.ts'
+import type { NetworkState } from '#client/rules/network-state.ts'
 import { getNextBackoff } from '#common/backoff.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'

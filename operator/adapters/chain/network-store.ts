@@ -1,4 +1,4 @@
-import type { NetworkState, Pool, Producer } from '#client/network-state.ts'
+import type { NetworkState, Pool, Producer } from '#client/rules/network-state.ts'
 import type { Address, Root } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'
 import { type ChainIdentity, isOtherGenesis } from '#ethereum/execution/rpc.ts'

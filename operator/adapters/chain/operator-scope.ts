@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { listIds, type NetworkState, type Pool, type Producer } from '#client/network-state.ts'
+import { listIds, type NetworkState, type Pool, type Producer } from '#client/rules/network-state.ts'
 import type { Address, PoolId, ProducerId } from '#common/ids.ts'
 import { toProducerId } from '#common/parse.ts'
 import type { Contracts } from '#contracts/ports.ts'

@@ -1,4 +1,4 @@
-import type { NetworkState } from '#client/network-state.ts'
+import type { NetworkState } from '#client/rules/network-state.ts'
 import type { Milliseconds, ProducerId } from '#common/ids.ts'
 import type { Contracts } from '#contracts/ports.ts'
 

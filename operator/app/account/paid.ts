@@ -1,4 +1,4 @@
-import { decodeEvent, encodeEventFilter } from '#client/events.ts'
+import { decodeEvent, encodeEventFilter } from '#client/logs/events.ts'
 import type { Address, Milliseconds, ProducerId } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'
 import type { ChainView, Contracts } from '#contracts/ports.ts'

@@ -1,4 +1,4 @@
-import { needsOperator } from '#client/network-state.ts'
+import { needsOperator } from '#client/rules/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type { Epoch, ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'

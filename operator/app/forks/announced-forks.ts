@@ -1,6 +1,6 @@
 // Judges the forks that other members announce. The result only ever warns (docs/decisions/0107-fork-announcements.md).
 
-import { computeMaxFaulty } from '#client/cluster.ts'
+import { computeMaxFaulty } from '#client/rules/cluster.ts'
 import type { PoolId, ProducerId } from '#common/ids.ts'
 import { getForkTime, listVersionedForks } from '#ethereum/spec/forks.ts'
 import type { SlotSchedule } from '#ethereum/spec/slots.ts'

@@ -1,6 +1,6 @@
 // Tells the other members this operator's newest fork, and collects theirs (docs/decisions/0107-fork-announcements.md).
 
-import { listProducerPools, type NetworkState } from '#client/network-state.ts'
+import { listProducerPools, type NetworkState } from '#client/rules/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type { Milliseconds, ProducerId } from '#common/ids.ts'
 import { listVersionedForks } from '#ethereum/spec/forks.ts'

@@ -1,5 +1,5 @@
-import type { Producer } from '#client/network-state.ts'
 import type { ClusterSummary } from '#client/operator/status.ts'
+import type { Producer } from '#client/rules/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { TaskState } from '#common/tasks.ts'
 import type { ChainView, GasStatus } from '#contracts/ports.ts'

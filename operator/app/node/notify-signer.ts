@@ -1,4 +1,4 @@
-import { listProducerPools } from '#client/network-state.ts'
+import { listProducerPools } from '#client/rules/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'

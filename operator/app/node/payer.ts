@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Deployment } from '#client/deployment.ts'
+import type { Deployment } from '#client/deployment/deployment.ts'
 import type { Log } from '#common/log.ts'
 import type { Store } from '#common/store.ts'
 import { createContracts } from '#contracts/contracts.ts'

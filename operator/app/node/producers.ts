@@ -1,4 +1,4 @@
-import { listProducerPools, type NetworkState, needsOperator, type Producer } from '#client/network-state.ts'
+import { listProducerPools, type NetworkState, needsOperator, type Producer } from '#client/rules/network-state.ts'
 import type { Address, PoolId, ProducerId } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'
 import type { Contracts } from '#contracts/ports.ts'

@@ -1,4 +1,4 @@
-import { listProducerPools } from '#client/network-state.ts'
+import { listProducerPools } from '#client/rules/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type { ProducerId, PublicKey, ValidatorIndex } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'

@@ -1,4 +1,4 @@
-import type { NetworkState } from '#client/network-state.ts'
+import type { NetworkState } from '#client/rules/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { getEpochStartTime } from '#ethereum/spec/slots.ts'

@@ -1,5 +1,5 @@
-import { describeLaunch, getLaunch } from '#client/launch.ts'
 import type { BlockView } from '#client/network.ts'
+import { describeLaunch, getLaunch } from '#client/reads/launch.ts'
 import type { Contracts } from '#contracts/ports.ts'
 
 /**

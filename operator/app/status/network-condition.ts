@@ -1,5 +1,5 @@
 import { toBoundedCount } from '#client/network.ts'
-import { MAX_IDS } from '#client/network-state.ts'
+import { MAX_IDS } from '#client/rules/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import { readPackedPools } from '#contracts/packed-pools.ts'
 import type { Contracts, GasFunds } from '#contracts/ports.ts'

@@ -1,5 +1,5 @@
-import type { DeploymentParameters } from '#client/deployment.ts'
-import { listProducerPools, type Pool } from '#client/network-state.ts'
+import type { DeploymentParameters } from '#client/deployment/deployment.ts'
+import { listProducerPools, type Pool } from '#client/rules/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type { Epoch, PoolId, ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'

@@ -1,4 +1,4 @@
-import { encodeMemberBitmap } from '#client/cluster.ts'
+import { encodeMemberBitmap } from '#client/rules/cluster.ts'
 import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '#common/ids.ts'
 import { toCompactSignature } from './ecdsa.ts'
 import type { TermId } from './participation.ts'

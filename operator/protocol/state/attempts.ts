@@ -1,5 +1,5 @@
-import { computeThreshold, findMemberIndex } from '#client/cluster.ts'
-import { type Attempt, getAttemptAt, type Pool } from '#client/network-state.ts'
+import { computeThreshold, findMemberIndex } from '#client/rules/cluster.ts'
+import { type Attempt, getAttemptAt, type Pool } from '#client/rules/network-state.ts'
 import type { Epoch, MemberIndex, ProducerId } from '#common/ids.ts'
 import type { AttemptId, CeremonyContext } from '#operator/ports/ceremony.ts'
 import { isCeremonyOver } from './terms.ts'

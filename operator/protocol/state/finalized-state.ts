@@ -1,4 +1,4 @@
-import { type NetworkState, type Pool, TAKEOVER_DELAY } from '#client/network-state.ts'
+import { type NetworkState, type Pool, TAKEOVER_DELAY } from '#client/rules/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
 
 /**

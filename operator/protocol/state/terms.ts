@@ -1,4 +1,4 @@
-import { type Pool, TAKEOVER_DELAY, type Term } from '#client/network-state.ts'
+import { type Pool, TAKEOVER_DELAY, type Term } from '#client/rules/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
 
 /**

@@ -1,5 +1,5 @@
-import type { Pool } from '#client/network-state.ts'
-import { parsePool } from '#client/views.ts'
+import { parsePool } from '#client/abi/views.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Address, Hex, PoolId, Slot } from '#common/ids.ts'
 import { toAddress, toNatural, toRoot } from '#common/parse.ts'
 import { ChainError } from '#rpc/errors.ts'

@@ -1,4 +1,4 @@
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Address, Hex, PoolId, ProducerId, Root, Slot } from '#common/ids.ts'
 import type { Contracts } from '#contracts/ports.ts'
 import type { DEPLOYMENT_WORDS } from './abi.generated.ts'

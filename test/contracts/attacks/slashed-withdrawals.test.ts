@@ -1,7 +1,7 @@
 // test/stress/contracts has the same cases with the shipped upkeep and rescue, until the request is paid.
 import assert from 'node:assert/strict'
-import { getEpochStartTime } from '#client/epochs.ts'
-import { estimateWaits } from '#client/wait-times.ts'
+import { estimateWaits } from '#client/reads/wait-times.ts'
+import { getEpochStartTime } from '#client/rules/epochs.ts'
 import { DAY } from '#test/support/ethereum/beacon-rules.ts'
 import { assertReverts, ETH } from '#test/support/network/checks.ts'
 import { running, slash, tenPools } from '#test/support/network/fixtures.ts'

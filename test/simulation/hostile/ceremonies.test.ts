@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type {
   BlsSignature,
   Epoch,

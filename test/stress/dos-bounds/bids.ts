@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { MemberIndex, Root } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'

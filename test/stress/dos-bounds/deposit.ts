@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { MemberIndex, PoolId, Root } from '#common/ids.ts'
 import { DepositPartials } from '#operator/deposit/partials.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'

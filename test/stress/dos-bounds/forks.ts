@@ -1,4 +1,4 @@
-import { EMPTY_NETWORK } from '#client/network-state.ts'
+import { EMPTY_NETWORK } from '#client/rules/network-state.ts'
 import { toProducerId } from '#common/parse.ts'
 import { exchangeForks } from '#operator/app/forks/announcements.ts'
 import type { MessageHandler } from '#operator/ports/peers.ts'

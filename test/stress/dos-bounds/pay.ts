@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
 import type { Contracts } from '#contracts/ports.ts'
 import { startPay } from '#operator/pay/service.ts'

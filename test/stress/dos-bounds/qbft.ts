@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { EcdsaSignature, MemberIndex, Root } from '#common/ids.ts'
 import { signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeQbftDigest } from '#operator/protocol/messages/qbft.ts'

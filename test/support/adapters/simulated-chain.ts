@@ -1,6 +1,6 @@
 import type { NetworkConnection } from 'hardhat/types/network'
-import { type Deployment, readDeployment } from '#client/deployment.ts'
-import type { NetworkState } from '#client/network-state.ts'
+import { type Deployment, readDeployment } from '#client/deployment/deployment.ts'
+import type { NetworkState } from '#client/rules/network-state.ts'
 import type { Address, Hex } from '#common/ids.ts'
 import { toAddress, toPoolId, toProducerId } from '#common/parse.ts'
 import type { Store } from '#common/store.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { ElementHandle, FrameLocator, Page, Request } from 'playwright-core'
-import { END_DATE_NOTICE } from '#client/notices.ts'
+import { END_DATE_NOTICE } from '#client/messages/notices.ts'
 import { until } from '../adapters/wait.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')

@@ -1,5 +1,5 @@
 import type { Page } from 'playwright-core'
-import type { ContractName } from '#client/typed-calls.ts'
+import type { ContractName } from '#client/abi/typed-calls.ts'
 import { type PageDeployment, toPageSettings } from '#dapp/server/handler.ts'
 import { untilClosed } from './forwarding.ts'
 

@@ -1,5 +1,5 @@
 import { concat } from 'ethers'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Hex, MemberIndex } from '#common/ids.ts'
 import { toAddress, toPoolId } from '#common/parse.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'

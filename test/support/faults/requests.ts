@@ -55,7 +55,7 @@ export function listRequestKinds(): readonly string[] {
       'lib/rpc/nonce-search.ts',
       // `run` verifies the deployment when it starts.
       'deploy/verify/*.ts',
-      'lib/client/creations.ts',
+      'lib/client/deployment/creations.ts',
     ],
     ['operator/signer/**', 'lib/upkeep/rescue/**', 'lib/upkeep/staker/**'],
   )

@@ -1,9 +1,9 @@
 // The logs that a year leaves in a large network. Making them by transactions would take days.
 import { toBeHex, toQuantity } from 'ethers'
-import { getEventTopic } from '#client/events.ts'
+import type { ContractName, EventName } from '#client/abi/typed-calls.ts'
+import { getEventTopic } from '#client/logs/events.ts'
 import type { Network } from '#client/network.ts'
-import { listIds } from '#client/network-state.ts'
-import type { ContractName, EventName } from '#client/typed-calls.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import { LimitError } from '../chain/rpc-server.ts'
 
 export type Size = { readonly pools: number; readonly producers: number }

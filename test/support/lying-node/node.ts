@@ -1,6 +1,6 @@
 // An execution client that records a program's requests, and then falsifies its answers to them.
 import { getAddress, Transaction, toBeHex, toQuantity } from 'ethers'
-import { CONTRACTS, getInterface, splitWords } from '#client/contracts.ts'
+import { CONTRACTS, getInterface, splitWords } from '#client/abi/contracts.ts'
 import type { NetworkAddresses } from '#deploy/plan.ts'
 import { sendJson, TestServer } from '../adapters/http.ts'
 

@@ -1,7 +1,7 @@
 // The end of a deployment: every staker and every producer takes its ETH out, with nothing but shipped code.
 import assert from 'node:assert/strict'
 import type { Signer } from 'ethers'
-import { withdrawBond } from '#client/actions.ts'
+import { withdrawBond } from '#client/calls/actions.ts'
 import type { Account } from '#upkeep/staker/account.ts'
 import { buildRequestCalls, claimAll, readHoldings, readOpenRequests } from '#upkeep/staker/requests.ts'
 import { DAY } from '../ethereum/beacon-rules.ts'

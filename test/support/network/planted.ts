@@ -2,8 +2,8 @@
 // storage of the real contracts, and read it back through the views. So they fail when a layout changes.
 import assert from 'node:assert/strict'
 import type { NetworkConnection } from 'hardhat/types/network'
-import { splitIntoPages } from '#client/network-state.ts'
-import { CLUSTER_STAGES, POOL_STAGES } from '#client/stages.ts'
+import { splitIntoPages } from '#client/rules/network-state.ts'
+import { CLUSTER_STAGES, POOL_STAGES } from '#client/rules/stages.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
 import { NetworkViews__factory } from '#typechain/factories/contracts/views/NetworkViews__factory.ts'
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import type { AbstractProvider, Signer } from 'ethers'
 import { type Network as ClientNetwork, getLatestView, openNetwork } from '#client/network.ts'
-import { getOverview } from '#client/queries.ts'
+import { getOverview } from '#client/reads/queries.ts'
 import { ProofsError } from '#upkeep/ports/proofs.ts'
 import { Keeper } from '#upkeep/rescue/keeper.ts'
 import { createLastResort, type LastResort } from '#upkeep/rescue/last-resort.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { readDeployment } from '#client/deployment.ts'
+import { readDeployment } from '#client/deployment/deployment.ts'
 import type { Log } from '#common/log.ts'
 import { toAddress, toProducerId } from '#common/parse.ts'
 import { createContracts } from '#contracts/contracts.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { EcdsaSignature, Hex, MemberIndex, Root } from '#common/ids.ts'
 import { toAddress, toPoolId } from '#common/parse.ts'
 import { hexToBytes } from '#ethereum/spec/hex.ts'

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { EcdsaSignature, MemberIndex } from '#common/ids.ts'
 import { QbftEngine } from '#operator/protocol/qbft/engine.ts'
 import { computeValueRoot } from '#operator/protocol/qbft/session.ts'

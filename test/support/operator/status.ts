@@ -1,6 +1,6 @@
-import { computeThreshold } from '#client/cluster.ts'
-import { listIds } from '#client/network-state.ts'
 import type { ClusterSummary, Finding } from '#client/operator/status.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { toPoolId } from '#common/parse.ts'
 import { summarizeClusters } from '#operator/app/status/clusters.ts'

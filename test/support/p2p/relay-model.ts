@@ -2,7 +2,7 @@
 // admitting a circuit, and imitates how nodes choose witnesses and relays. Everyone is honest and online, and no rate
 // limit applies.
 
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import { CIRCUITS_PER_MEMBER } from '#operator/adapters/p2p/dial-scheduler.ts'
 import { MAX_INBOUND_PEERS } from '#operator/adapters/p2p/limits.ts'

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { phase0 } from '@lodestar/types'
 import { Contract, HDNodeWallet } from 'ethers'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Address, Gwei, MemberIndex, PoolId, ProducerId, Root, ValidatorIndex } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'
 import { toPublicKey, toRoot } from '#common/parse.ts'

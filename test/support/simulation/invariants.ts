@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Epoch, PoolId, ProducerId, Root, Slot } from '#common/ids.ts'
 import { listTurns } from '#operator/duties/block-offers.ts'
 import type { ParticipationObserver } from '#operator/ports/participation.ts'

@@ -3,8 +3,8 @@
 // Operators keep their keys from turn to turn, and miss some turns. A transaction is included in the next block, and
 // opening a state takes one block. A beacon node drops a state as soon as it is older than the finalized checkpoint.
 
-import { listIds } from '#client/network-state.ts'
-import { POOL_STAGES } from '#client/stages.ts'
+import { listIds } from '#client/rules/network-state.ts'
+import { POOL_STAGES } from '#client/rules/stages.ts'
 import { min, WEI_PER_GWEI } from '#common/amounts.ts'
 import type { Milliseconds } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'

@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { PoolId, ProducerId } from '#common/ids.ts'
 import type { View } from './chain.ts'
 import { SimChain } from './chain.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { cutBatch, MAX_CALL_BYTES, MAX_CALL_GAS } from '#client/batch.ts'
+import { cutBatch, MAX_CALL_BYTES, MAX_CALL_GAS } from '#client/rules/batch.ts'
 
 type Sizes = {
   readonly bytes?: (size: number) => number

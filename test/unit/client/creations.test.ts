@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { findCreations } from '#client/creations.ts'
+import { findCreations } from '#client/deployment/creations.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 

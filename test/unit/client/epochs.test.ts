@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { computeEpochAnchor, getEpochStartTime } from '#client/epochs.ts'
+import { computeEpochAnchor, getEpochStartTime } from '#client/rules/epochs.ts'
 
 const genesis = { genesisTime: 1_000, secondsPerEpoch: 384, slotsPerEpoch: 32 }
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseEther } from 'ethers'
-import { describeLaunch, getLaunch, type Launch } from '#client/launch.ts'
 import type { BlockView } from '#client/network.ts'
+import { describeLaunch, getLaunch, type Launch } from '#client/reads/launch.ts'
 
 const NOW = 1_000_000
 const createProducers = (count: number, { from = NOW, until = NOW + 1, hasOpenPort = true } = {}) =>

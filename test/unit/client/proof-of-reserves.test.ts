@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { hexlify } from 'ethers'
-import type { PackedPool } from '#client/pool-lifecycle.ts'
-import { decodeBalances } from '#client/proof-of-reserves.ts'
+import type { PackedPool } from '#client/reads/pool-lifecycle.ts'
+import { decodeBalances } from '#client/reads/proof-of-reserves.ts'
 import { partialMock } from '#test/support/mock.ts'
 
 const GWEI = 10n ** 9n

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { AbiCoder, type Provider } from 'ethers'
-import { createContractReader, createProviderCall, encodeCall } from '#client/contracts.ts'
+import { createContractReader, createProviderCall, encodeCall } from '#client/abi/contracts.ts'
 
 // Each `@ts-expect-error` is a planted fault. If the compiler ever accepts one, `npm run lint` fails.
 

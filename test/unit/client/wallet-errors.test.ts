@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BrowserProvider } from 'ethers'
-import { getInterface } from '#client/contracts.ts'
-import { explainError } from '#client/refusals.ts'
-import { isRefusedUnsigned, WALLET_ERROR } from '#client/wallet-errors.ts'
+import { getInterface } from '#client/abi/contracts.ts'
+import { explainError } from '#client/messages/refusals.ts'
+import { isRefusedUnsigned, WALLET_ERROR } from '#client/messages/wallet-errors.ts'
 import { toRefusedError } from '#rpc/revert.ts'
 
 const INTERNAL = 'Internal JSON-RPC error.'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MaxUint256, toBeHex } from 'ethers'
-import { claim, lockCdt, redeem, requestWithdrawal, unwrap, wrap } from '#client/actions.ts'
+import { claim, lockCdt, redeem, requestWithdrawal, unwrap, wrap } from '#client/calls/actions.ts'
 import type { Network } from '#client/network.ts'
 import { assertExactAmount } from '#dapp/src/call-checks.ts'
 import { partialMock } from '#test/support/mock.ts'

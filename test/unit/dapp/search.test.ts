@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { PackedPool } from '#client/pool-lifecycle.ts'
+import type { PackedPool } from '#client/reads/pool-lifecycle.ts'
 import { searchPools } from '#dapp/src/search.ts'
 
 const BASE = { sent: 0n, index: 0, deposited: 1n, closed: 0n, penaltyEpoch: 0 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { toBeHex, toQuantity, ZeroHash } from 'ethers'
-import { findCreations } from '#client/creations.ts'
+import { findCreations } from '#client/deployment/creations.ts'
 import { type SentCall, waitForOutcome } from '#rpc/inclusion.ts'
 import { createWalletTransport, NodeProvider } from '#rpc/provider.ts'
 

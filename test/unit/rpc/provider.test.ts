@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { toBeHex, zeroPadValue } from 'ethers'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
+import { explainError } from '#client/messages/refusals.ts'
 import { openNetwork } from '#client/network.ts'
-import { explainError } from '#client/refusals.ts'
 import { getLogsPaged } from '#rpc/logs.ts'
 import { createWalletTransport, NodeProvider, withTimeout } from '#rpc/provider.ts'
 

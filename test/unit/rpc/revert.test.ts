@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { explainRefusal } from '#client/refusals.ts'
+import { explainRefusal } from '#client/messages/refusals.ts'
 import { ignorePruned } from '#ethereum/execution/rpc.ts'
 import { describeHttpStatus } from '#rpc/http-status.ts'
 import { NodeProvider } from '#rpc/provider.ts'

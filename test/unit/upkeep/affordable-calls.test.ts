@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import { toEpoch } from '#common/parse.ts'
 import { CHECK_IN_RESERVE } from '#contracts/transactions/funds.ts'
 import { proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import { toSlot } from '#common/parse.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { listTurnCandidates, TURN_BLOCKS } from '#upkeep/state/turns.ts'

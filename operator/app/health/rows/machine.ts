@@ -1,7 +1,7 @@
 // The findings about this machine, its nodes and its signer.
 
-import { needsOperator, type Producer } from '#client/network-state.ts'
 import { KEEP_RUNNING_ADVICE } from '#client/operator/answers.ts'
+import { needsOperator, type Producer } from '#client/rules/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { formatTime } from '#common/text.ts'
 import { getEpochAt, getEpochStartTime, getSlotDurationMs } from '#ethereum/spec/slots.ts'

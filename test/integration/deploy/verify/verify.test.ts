@@ -11,7 +11,7 @@ import {
   type TransactionRequest,
   Wallet,
 } from 'ethers'
-import { END_DATE_NOTICE } from '#client/notices.ts'
+import { END_DATE_NOTICE } from '#client/messages/notices.ts'
 import { readChainFacts } from '#deploy/chain.ts'
 import { buildStandardJsonInput } from '#deploy/compiler.ts'
 import { deployNetwork } from '#deploy/deploy.ts'

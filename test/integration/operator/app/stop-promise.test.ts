@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { computeThreshold } from '#client/cluster.ts'
 import type { Attendance, StopAdvice } from '#client/operator/status.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import { silentLog } from '#common/log.ts'
 import { toProducerId } from '#common/parse.ts'
 import { getSlotAt } from '#ethereum/spec/slots.ts'

@@ -1,5 +1,5 @@
-import { computeThreshold } from '#client/cluster.ts'
-import { listIds } from '#client/network-state.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import type { ProducerId, ValidatorIndex } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'
 import { toEpoch, toPoolId, toSlot } from '#common/parse.ts'

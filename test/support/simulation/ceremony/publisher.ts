@@ -1,4 +1,4 @@
-import { computeThreshold, encodeMemberBitmap } from '#client/cluster.ts'
+import { computeThreshold, encodeMemberBitmap } from '#client/rules/cluster.ts'
 import type { BlsSignature, MemberIndex, ProducerId } from '#common/ids.ts'
 import type { Call } from '#contracts/ports.ts'
 import type { AttemptContext, CeremonyResult } from '#operator/ports/ceremony.ts'

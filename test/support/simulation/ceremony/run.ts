@@ -1,4 +1,4 @@
-import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
+import { computeMaxFaulty, computeThreshold } from '#client/rules/cluster.ts'
 import type { Epoch, ProducerId, Root } from '#common/ids.ts'
 import { toPublicKey } from '#common/parse.ts'
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }

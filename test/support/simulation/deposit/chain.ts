@@ -1,4 +1,4 @@
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Address, BlsSignature, Epoch, Hex, PoolId, Root } from '#common/ids.ts'
 import type { Call, TransactionOutcome } from '#contracts/ports.ts'
 import type { DepositChain, DepositDomain, ParentBlock } from '#operator/ports/deposit.ts'

@@ -1,7 +1,7 @@
 import { AbiCoder } from 'ethers'
-import { computeThreshold, decodeMemberBitmap } from '#client/cluster.ts'
-import { CONTRACTS, getInterface } from '#client/contracts.ts'
-import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment.ts'
+import { CONTRACTS, getInterface } from '#client/abi/contracts.ts'
+import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment/deployment.ts'
+import { computeThreshold, decodeMemberBitmap } from '#client/rules/cluster.ts'
 import {
   getAttemptAt,
   type NetworkState,
@@ -9,7 +9,7 @@ import {
   type Producer,
   TAKEOVER_DELAY,
   type Term,
-} from '#client/network-state.ts'
+} from '#client/rules/network-state.ts'
 import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, Slot, ValidatorIndex } from '#common/ids.ts'
 import { toAddress, toPublicKey } from '#common/parse.ts'
 import type { Call, ChainFollower, ChainView, Contracts, RevertName, TransactionOutcome } from '#contracts/ports.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Hex, MemberIndex } from '#common/ids.ts'
 import type { CeremonyPorts } from '#operator/ceremonies/types.ts'
 import type { Dealing } from '#operator/ports/ceremony.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Hex, MemberIndex, PublicKey, Root } from '#common/ids.ts'
 import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'

@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { ProducerId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import type { BeaconHeaderInfo, BeaconNode } from '#ethereum/ports/beacon.ts'

@@ -1,4 +1,4 @@
-import { findMemberIndex } from '#client/cluster.ts'
+import { findMemberIndex } from '#client/rules/cluster.ts'
 import type { Peers } from '#operator/ports/peers.ts'
 import { signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'

@@ -1,4 +1,4 @@
-import { computeThreshold, decodeMemberBitmap } from '#client/cluster.ts'
+import { computeThreshold, decodeMemberBitmap } from '#client/rules/cluster.ts'
 import type { Address, EcdsaSignature, Epoch, Hex, PoolId, ProducerId } from '#common/ids.ts'
 import { privateKeyToAddress, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'

@@ -1,4 +1,4 @@
-import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
+import { computeMaxFaulty, computeThreshold } from '#client/rules/cluster.ts'
 import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '#contracts/ports.ts'

@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Epoch, PublicKey } from '#common/ids.ts'
 import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'

@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Epoch, ProducerId } from '#common/ids.ts'
 import { findTerm } from '#operator/protocol/state/terms.ts'
 import { attestationRequest, getRequestRoot } from '#test/support/duty-messages.ts'

@@ -1,4 +1,4 @@
-import { computeMaxFaulty } from '#client/cluster.ts'
+import { computeMaxFaulty } from '#client/rules/cluster.ts'
 import type { ProducerId } from '#common/ids.ts'
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import type { CeremonyChain, Periods } from '../keygen/chain.ts'

@@ -1,5 +1,5 @@
-import { computeThreshold } from '#client/cluster.ts'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { toPublicKey } from '#common/parse.ts'
 import { bytesToHex } from '#ethereum/spec/hex.ts'

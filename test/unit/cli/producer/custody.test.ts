@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { describeExpectedCustody } from '#cli/producer/shared/custody.ts'
-import type { DeploymentParameters } from '#client/deployment.ts'
+import type { DeploymentParameters } from '#client/deployment/deployment.ts'
 import { computeColumns } from '#client/economics/custody.ts'
 import { partialMock } from '#test/support/mock.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseEther } from 'ethers'
-import { MAX_CALL_GAS } from '#client/batch.ts'
+import { MAX_CALL_GAS } from '#client/rules/batch.ts'
 import { DEADLINE_URGENCY } from '#contracts/ports.ts'
 import { computeAffordableGas } from '#contracts/transactions/funds.ts'
 import { createGasFunds, type GasSituation } from '#test/support/gas-funds.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { PUBLISHED_DEPLOYMENTS } from '#client/registries.ts'
+import { PUBLISHED_DEPLOYMENTS } from '#client/deployment/registries.ts'
 import { rankNodes } from '#contracts/best-nodes.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { MAINNET_GENESIS, MAINNET_SPEC, slotNow } from '#test/support/chain/spec-server.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeThreshold } from '#client/cluster.ts'
-import type { Pool } from '#client/network-state.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
 import devnet from '#deploy/parameters/devnet.json' with { type: 'json' }
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { recoverAddress, Signature, TypedDataEncoder } from 'ethers'
-import type { Producer } from '#client/network-state.ts'
+import type { Producer } from '#client/rules/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { Call, ChainView } from '#contracts/ports.ts'
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Epoch, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
 import { getBackoffSlots, listWaitingPools, selectPool, selectSenders } from '#operator/deposit/turns.ts'
 import { mockPool } from '#test/support/network-state.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
 import type { EcdsaSignature, Hex, MemberIndex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import type { Call, ChainFollower, Contracts, RevertName, TransactionOutcome } from '#contracts/ports.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeMaxFaulty } from '#client/cluster.ts'
+import { computeMaxFaulty } from '#client/rules/cluster.ts'
 import type { Milliseconds, ProducerId, Root } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import { OpenPoolsError } from '#common/errors.ts'
 import type { PartialSignature } from '#common/ids.ts'
 import { EPOCH_MS, propose, type Signer } from './one-proposal.ts'

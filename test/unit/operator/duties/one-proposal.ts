@@ -1,4 +1,4 @@
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { PartialSignature, PoolId, ProducerId, Slot, ValidatorIndex } from '#common/ids.ts'
 import { BeaconError, type BeaconNode, type ProducedBlock } from '#ethereum/ports/beacon.ts'
 import type { DutyMessage } from '#ethereum/spec/validator-messages.ts'

@@ -1,7 +1,7 @@
 // The namespaces of state.sqlite that `data-dir.ts` leaves out. Each is written and read by the code that owns it.
 import assert from 'node:assert/strict'
 import { toBeHex, ZeroHash } from 'ethers'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
 import type { Milliseconds } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { toProducerId } from '#common/parse.ts'

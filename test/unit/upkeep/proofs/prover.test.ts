@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
 import type { Root } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'

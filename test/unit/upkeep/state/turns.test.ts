@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { toProducerId } from '#common/parse.ts'
 import { computeRank, getBlocksUntilTurn, listTurnCandidates, TURN_BLOCKS } from '#upkeep/state/turns.ts'

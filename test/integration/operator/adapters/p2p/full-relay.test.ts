@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { listIds } from '#client/network-state.ts'
+import { listIds } from '#client/rules/network-state.ts'
 import { RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { createPeerView, type Kind, startTestNetwork, type TestPeer } from '#test/support/p2p/test-network.ts'

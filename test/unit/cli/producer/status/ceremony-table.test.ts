@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { formatCeremonyTable } from '#cli/producer/status/ceremony-table.ts'
-import type { NetworkState } from '#client/network-state.ts'
+import type { NetworkState } from '#client/rules/network-state.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { toCeremonyStatus } from '#operator/app/status/ceremony-status.ts'
 import type { CeremonyRecord, OperatorStatus } from '#operator/app/status.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { POOL_STAGES } from '#client/stages.ts'
+import { POOL_STAGES } from '#client/rules/stages.ts'
 import { BalanceProofWatch } from '#devnet/scenario/watch/balance-proof-watch.ts'
 import type { Header } from '#devnet/scenario/watch/beacon-api.ts'
 import { partialMock } from '#test/support/mock.ts'

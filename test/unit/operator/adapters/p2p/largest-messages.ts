@@ -1,6 +1,6 @@
 // Builds the longest message of each kind that a member can send, with the shipped encoders.
 
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
 import { type ConsensusType, MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
 import { getChoiceLength } from '#operator/protocol/dkg/result.ts'

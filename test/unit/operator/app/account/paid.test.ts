@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
 import { toAddress, toProducerId } from '#common/parse.ts'
 import { readPaid } from '#operator/app/account/paid.ts'
 import { ChainError } from '#rpc/errors.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import type { NetworkState } from '#client/network-state.ts'
+import type { NetworkState } from '#client/rules/network-state.ts'
 import { toProducerId } from '#common/parse.ts'
 import { EXPIRY_EPOCHS, exchangeForks, REPEAT_EPOCHS } from '#operator/app/forks/announcements.ts'
 import { describeOutdatedNode, findUpdateDeadline } from '#operator/app/forks/outdated-nodes.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { NetworkState, Pool, Producer } from '#client/network-state.ts'
+import type { NetworkState, Pool, Producer } from '#client/rules/network-state.ts'
 import type { Address, Epoch, PublicKey, ValidatorIndex } from '#common/ids.ts'
 import type { ChainFollower } from '#contracts/ports.ts'
 import { createDutyPools } from '#operator/app/node/duty-pools.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { toBeHex, ZeroHash } from 'ethers'
-import { getInterface } from '#client/contracts.ts'
+import { getInterface } from '#client/abi/contracts.ts'
 import { silentLog } from '#common/log.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { connectExecution } from '#operator/app/node/execution.ts'

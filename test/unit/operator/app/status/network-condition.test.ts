@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseEther } from 'ethers'
-import { POOL_STAGES } from '#client/stages.ts'
+import { POOL_STAGES } from '#client/rules/stages.ts'
 import type { Milliseconds } from '#common/ids.ts'
 import type { Call, Contracts } from '#contracts/ports.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }

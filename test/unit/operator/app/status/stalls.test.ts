@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
 import type { ChainView } from '#contracts/ports.ts'
 import { getEpochStartTime, getSlotStartTime } from '#ethereum/spec/slots.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import { computeThreshold } from '#client/cluster.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
 import type { PartialSignature, PublicKey } from '#common/ids.ts'
 import { toBlsSignature } from '#common/parse.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { EMPTY_NETWORK, isClosed, type NetworkState, type Pool, TAKEOVER_DELAY } from '#client/network-state.ts'
+import { EMPTY_NETWORK, isClosed, type NetworkState, type Pool, TAKEOVER_DELAY } from '#client/rules/network-state.ts'
 import { toEpoch, toProducerId, toRoot, toValidatorIndex } from '#common/parse.ts'
 import { isAttemptOver } from '#operator/protocol/state/attempts.ts'
 import { inferFinalizedState } from '#operator/protocol/state/finalized-state.ts'

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test'
-import { computeThreshold } from '#client/cluster.ts'
-import type { Term } from '#client/network-state.ts'
+import { computeThreshold } from '#client/rules/cluster.ts'
+import type { Term } from '#client/rules/network-state.ts'
 import type { Epoch, MemberIndex, PoolId, Root } from '#common/ids.ts'
 import { toPoolId, toProducerId } from '#common/parse.ts'
 import type { DutyToSign, KnownTerms } from '#operator/ports/signer.ts'

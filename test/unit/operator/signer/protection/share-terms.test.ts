@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Pool } from '#client/network-state.ts'
+import type { Pool } from '#client/rules/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
 import type { KnownTerms } from '#operator/ports/signer.ts'
 import type { Share } from '#operator/signer/keys/share-store.ts'

@@ -1,8 +1,8 @@
-import { createContractReader, createProviderCall, DEAD_ADDRESS } from './contracts.ts'
-import { computeEpochAnchor, type EpochAnchor } from './epochs.ts'
-import { ClientError } from './errors.ts'
-import { getEventLogs, getEvents } from './events.ts'
-import { type BlockView, getBlockTime, type Network, readEach, toBoundedCount } from './network.ts'
+import { createContractReader, createProviderCall, DEAD_ADDRESS } from '../abi/contracts.ts'
+import { ClientError } from '../errors.ts'
+import { getEventLogs, getEvents } from '../logs/events.ts'
+import { type BlockView, getBlockTime, type Network, readEach, toBoundedCount } from '../network.ts'
+import { computeEpochAnchor, type EpochAnchor } from '../rules/epochs.ts'
 
 const BASIS_POINTS = 10_000n
 /** The ids that one call scans. Each costs the node one storage read. */

@@ -2,12 +2,12 @@
 import { dataLength, MaxUint256 } from 'ethers'
 import type { Hex } from '#common/ids.ts'
 import { isRefusal } from '#rpc/revert.ts'
-import { cutBatch } from './batch.ts'
-import { encodeCall } from './contracts.ts'
-import type { Network } from './network.ts'
-import type { Overview, Position } from './queries.ts'
+import { encodeCall } from '../abi/contracts.ts'
+import type { ContractName, MethodArgs, MethodName } from '../abi/typed-calls.ts'
+import type { Network } from '../network.ts'
+import type { Overview, Position } from '../reads/queries.ts'
+import { cutBatch } from '../rules/batch.ts'
 import { assertSafeRecipient } from './recipient.ts'
-import type { ContractName, MethodArgs, MethodName } from './typed-calls.ts'
 
 /** An unsigned transaction. `sendTransaction` of ethers and of viem take it as it is, and so does a Safe. */
 export type Call = {

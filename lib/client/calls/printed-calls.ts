@@ -2,10 +2,10 @@
 import { type Result, ZeroAddress } from 'ethers'
 import { formatEth } from '#common/amounts.ts'
 import type { Hex } from '#common/ids.ts'
+import { getInterface } from '../abi/contracts.ts'
+import type { Network } from '../network.ts'
+import { stripPeerId } from '../reads/producers.ts'
 import { type Call, toChainFields } from './actions.ts'
-import { getInterface } from './contracts.ts'
-import type { Network } from './network.ts'
-import { stripPeerId } from './producers.ts'
 
 /**
  * The limit in wei on plain transfers in a text for `parsePrintedCalls`. Such transfers fund an operator's gas. The

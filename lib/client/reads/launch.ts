@@ -2,11 +2,11 @@
 
 import { formatEth } from '#common/amounts.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import type { BlockView } from './network.ts'
-import { splitIntoPages } from './network-state.ts'
+import type { BlockView } from '../network.ts'
+import { splitIntoPages } from '../rules/network-state.ts'
+import { CLUSTER_STAGES, decodeStage, type PoolStage } from '../rules/stages.ts'
 import { IDS_PER_CALL, listAllIds, paginateIds, unpackPool } from './pool-lifecycle.ts'
 import { stripPeerId } from './producers.ts'
-import { CLUSTER_STAGES, decodeStage, type PoolStage } from './stages.ts'
 
 /** The next step of the pool that is furthest on its way to a validator. `request` if there is no such pool. */
 type LaunchStep = 'request' | 'draw' | 'keyGeneration' | 'deposit' | 'entryQueue'

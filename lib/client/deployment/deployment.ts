@@ -2,10 +2,10 @@ import { OpenPoolsError } from '#common/errors.ts'
 import type { Address, Hex, Root } from '#common/ids.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { isRevert } from '#rpc/revert.ts'
-import { createContractReader, type EthCall, getInterface, toPlainObject } from './contracts.ts'
+import { createContractReader, type EthCall, getInterface, toPlainObject } from '../abi/contracts.ts'
+import type { ContractName } from '../abi/typed-calls.ts'
 import { deriveAddresses, listFalseAddresses, type PinnedAddresses } from './origin.ts'
 import { findPublishedOrigin } from './registries.ts'
-import type { ContractName } from './typed-calls.ts'
 
 /** The address of each contract, in lower case. */
 export type ContractAddresses = Readonly<Record<ContractName, Address>>

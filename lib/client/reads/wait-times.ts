@@ -1,7 +1,7 @@
 import { WEI_PER_GWEI } from '#common/amounts.ts'
-import { getEpochStartTime } from './epochs.ts'
-import type { BlockView, Network } from './network.ts'
-import { isClosed } from './network-state.ts'
+import type { BlockView, Network } from '../network.ts'
+import { getEpochStartTime } from '../rules/epochs.ts'
+import { isClosed } from '../rules/network-state.ts'
 import { getPackedRange, type PackedPool, paginateIds, sumSentInStage } from './pool-lifecycle.ts'
 import type { Overview, WithdrawalRequest } from './queries.ts'
 

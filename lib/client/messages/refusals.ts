@@ -3,9 +3,9 @@ import { formatEthPair, WEI_PER_GWEI } from '#common/amounts.ts'
 import { escapeControls } from '#common/text.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { findRpcError, isDelegationLimit, isRevert, isTransient } from '#rpc/revert.ts'
-import { ClientError } from './errors.ts'
-import type { Network } from './network.ts'
-import { computeExitFee, type Overview } from './queries.ts'
+import { ClientError } from '../errors.ts'
+import type { Network } from '../network.ts'
+import { computeExitFee, type Overview } from '../reads/queries.ts'
 import { decodeRevert, describeRevert, explainRevert, REVERT_MESSAGES } from './reverts.ts'
 import {
   DECLINED_CAUSE,

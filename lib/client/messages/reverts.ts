@@ -2,8 +2,8 @@
 import { ErrorFragment, Interface, isError } from 'ethers'
 import { formatEth, formatEthPair, formatExactEth } from '#common/amounts.ts'
 import { formatTime } from '#common/text.ts'
-import { CONTRACTS, type ErrorAbi, getInterface } from './contracts.ts'
-import { LIBRARY_ERRORS } from './library-errors.ts'
+import { CONTRACTS, type ErrorAbi, getInterface } from '../abi/contracts.ts'
+import { LIBRARY_ERRORS } from '../abi/library-errors.ts'
 import { SLASHING_PAUSE_NOTICE } from './notices.ts'
 
 /** Errors that the tokens inherit from OpenZeppelin, so that their interfaces do not declare them. */

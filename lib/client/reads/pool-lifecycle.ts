@@ -4,13 +4,13 @@
 // - A cluster is the group of producers that hold shares of a pool's key and run its validator together. It is selected
 // at random (drawn), and replaced after a fixed period, its term.
 import { WEI_PER_GWEI } from '#common/amounts.ts'
-import { getEpochStartTime } from './epochs.ts'
-import { estimateBalanceProofGas, estimateSlashingsProofGas } from './gas.ts'
-import { type BlockView, type Network, readEach, toBoundedCount } from './network.ts'
-import { isClosed, listIds, type Pool, type ProducerRecord, splitIntoPages } from './network-state.ts'
+import { parsePool, parseProducer } from '../abi/views.ts'
+import { type BlockView, type Network, readEach, toBoundedCount } from '../network.ts'
+import { getEpochStartTime } from '../rules/epochs.ts'
+import { estimateBalanceProofGas, estimateSlashingsProofGas } from '../rules/gas.ts'
+import { isClosed, listIds, type Pool, type ProducerRecord, splitIntoPages } from '../rules/network-state.ts'
+import { decodeStage, POOL_STAGES, type PoolStage } from '../rules/stages.ts'
 import { convertToAssets, type Overview } from './queries.ts'
-import { decodeStage, POOL_STAGES, type PoolStage } from './stages.ts'
-import { parsePool, parseProducer } from './views.ts'
 
 /** A pool's stage in its life cycle, and its size. */
 export type PoolState = {

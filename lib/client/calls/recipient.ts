@@ -1,5 +1,5 @@
 import { getAddress, isAddress } from 'ethers'
-import { ClientError } from './errors.ts'
+import { ClientError } from '../errors.ts'
 
 /** The addresses up to this one are reserved for precompiles (EIP-1352). They include the burn address 0x…dEaD. */
 const LAST_RESERVED_ADDRESS = 0xffffn

@@ -1,7 +1,7 @@
 import { WEI_PER_GWEI } from '#common/amounts.ts'
-import { getEpochStartTime } from './epochs.ts'
-import type { BlockView } from './network.ts'
-import type { Pool } from './network-state.ts'
+import type { BlockView } from '../network.ts'
+import { getEpochStartTime } from '../rules/epochs.ts'
+import type { Pool } from '../rules/network-state.ts'
 import type { BalanceProof } from './proof-of-reserves.ts'
 import type { Overview } from './queries.ts'
 

@@ -1,12 +1,12 @@
 import type { Log } from 'ethers'
 import { findLogTime } from '#rpc/log-time.ts'
 import { compareLogs } from '#rpc/logs.ts'
-import { splitWords } from './contracts.ts'
-import { getEventLogs, getEvents } from './events.ts'
-import { findPriceAt, type PricePoint } from './history.ts'
-import { type BlockView, getBlockTime, type Network, readEach } from './network.ts'
-import type { ProducerRecord } from './network-state.ts'
+import { splitWords } from '../abi/contracts.ts'
+import { getEventLogs, getEvents } from '../logs/events.ts'
+import { type BlockView, getBlockTime, type Network, readEach } from '../network.ts'
+import type { ProducerRecord } from '../rules/network-state.ts'
 import { type BondedProducer, getProducers } from './pool-lifecycle.ts'
+import { findPriceAt, type PricePoint } from './price-history.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 
 /** What a block producer has earned and not claimed: bETH in wei, and the reward token CDT in its smallest units. */

@@ -1,5 +1,5 @@
 import { getCreateAddress } from 'ethers'
-import { type Addresses, CONTRACTS } from './contracts.ts'
+import { type Addresses, CONTRACTS } from '../abi/contracts.ts'
 
 /**
  * The account that has created a deployment, and its nonce when it created the registry. A node cannot lie about

@@ -1,9 +1,8 @@
 // What an account gets after a wind-down, and which of the steps to it are worth their gas.
 
 import { MaxUint256 } from 'ethers'
-import { type Call, claim, claimInBatches, type LeavingCall, reclaimShares, redeem, unwrap } from './actions.ts'
-import { FIRST_PAYMENT_GAS } from './gas.ts'
-import type { BlockView, Network } from './network.ts'
+import { retryRead } from '../logs/retry-read.ts'
+import type { BlockView, Network } from '../network.ts'
 import {
   estimateRedemption,
   getReturnedFraction,
@@ -11,8 +10,9 @@ import {
   isDust,
   type Overview,
   type WithdrawalRequest,
-} from './queries.ts'
-import { retryRead } from './retry-read.ts'
+} from '../reads/queries.ts'
+import { FIRST_PAYMENT_GAS } from '../rules/gas.ts'
+import { type Call, claim, claimInBatches, type LeavingCall, reclaimShares, redeem, unwrap } from './actions.ts'
 
 /** What a redemption can settle. Amounts are in wei, and `pays` is what each part adds to the payout now. */
 type Holdings = {

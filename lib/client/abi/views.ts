@@ -2,8 +2,8 @@
 
 import type { Epoch, Gwei } from '#common/ids.ts'
 import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '#common/parse.ts'
-import type { OpenCeremony, Pool, ProducerRecord, Term } from './network-state.ts'
-import { CLUSTER_STAGES, decodeStage, POOL_STAGES } from './stages.ts'
+import type { OpenCeremony, Pool, ProducerRecord, Term } from '../rules/network-state.ts'
+import { CLUSTER_STAGES, decodeStage, POOL_STAGES } from '../rules/stages.ts'
 import type { MethodResult } from './typed-calls.ts'
 
 /** The fields of `INetworkViews.PoolView` that are used. The signer decodes only these, without ethers. */

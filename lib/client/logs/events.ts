@@ -1,9 +1,9 @@
 import type { Log } from 'ethers'
-import { getInterface } from './contracts.ts'
-import { decodeLog } from './decode.ts'
+import { getInterface } from '../abi/contracts.ts'
+import { decodeLog } from '../abi/decode.ts'
+import type { ContractName, Contracts, EventName, EventValues } from '../abi/typed-calls.ts'
+import type { BlockView, Network } from '../network.ts'
 import { getLogCache } from './log-cache.ts'
-import type { BlockView, Network } from './network.ts'
-import type { ContractName, Contracts, EventName, EventValues } from './typed-calls.ts'
 
 type RawLog = Pick<Log, 'address' | 'topics' | 'data'>
 

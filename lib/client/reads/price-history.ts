@@ -1,5 +1,5 @@
-import { decodeEvent, getEventLogs } from './events.ts'
-import { type BlockView, type Network, readEach, toBoundedCount } from './network.ts'
+import { decodeEvent, getEventLogs } from '../logs/events.ts'
+import { type BlockView, type Network, readEach, toBoundedCount } from '../network.ts'
 
 const SECONDS_PER_DAY = 86_400
 const SECONDS_PER_YEAR = 365 * SECONDS_PER_DAY

@@ -1,8 +1,8 @@
 import { WEI_PER_GWEI } from '#common/amounts.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import type { Network } from './network.ts'
-import { computeExitFee, type Overview } from './queries.ts'
-import { estimateProofPeriod, type Period, type WaitEstimate } from './wait-times.ts'
+import type { Network } from '../network.ts'
+import { computeExitFee, type Overview } from '../reads/queries.ts'
+import { estimateProofPeriod, type Period, type WaitEstimate } from '../reads/wait-times.ts'
 
 // What a staker should read before signing. The web page and the commands show the same texts.
 

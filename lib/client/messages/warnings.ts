@@ -2,10 +2,10 @@
 // next to their figures, so that no one reads of rewards without them.
 
 import { formatRoughDuration, formatTime } from '#common/text.ts'
-import { findEarningsGap, findLargestFall, hasUnrecordedProof, type PricePoint } from './history.ts'
-import type { Network } from './network.ts'
+import type { Network } from '../network.ts'
+import { findEarningsGap, findLargestFall, hasUnrecordedProof, type PricePoint } from '../reads/price-history.ts'
+import type { Overview } from '../reads/queries.ts'
 import { SLASHING_PAUSE_NOTICE } from './notices.ts'
-import type { Overview } from './queries.ts'
 
 export type WarningFacts = {
   readonly network: Pick<Network, 'balanceProofInterval'>

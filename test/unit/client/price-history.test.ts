@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseEther } from 'ethers'
-import { canAnnualize, computeNetRate, type PricePoint } from '#client/history.ts'
+import { canAnnualize, computeNetRate, type PricePoint } from '#client/reads/price-history.ts'
 
 const ETH = parseEther('1')
 const DAY = 86_400
