@@ -90,7 +90,7 @@ export type Redemption = RedemptionPlan & {
   readonly losesMoney: boolean
   /** Wei that are due too, but that the plan leaves for later. */
   readonly leftOver: bigint
-  /** Wei that the purse has to hold, or it runs out before the payout. It is 0 if the plan was made to fit. */
+  /** Wei with which the purse could pay for all steps. It is 0 if the plan was made to fit. */
   readonly neededBalance: bigint
 }
 
@@ -197,9 +197,9 @@ export async function readRedemption(
   const best = fees && findPlan(fees)
   const reserve = (fees && purse?.getReserve(fees.redeemGas)) ?? 0n
   const planKeeping = (wei: bigint) => fees && purse && findPlan(fees, purse.balance - wei)
-  const largest = planKeeping(reserve)
-  // If a second run is needed anyway, the first leaves room for a rising base fee.
-  const affordable = largest?.due === best?.due ? largest : (planKeeping((3n * reserve) / 2n) ?? largest)
+  // The base fee can rise while the steps before the payout are sent. Their payout is the gas for a second run.
+  const safeReserve = (3n * reserve) / 2n
+  const affordable = planKeeping(safeReserve) ?? planKeeping(reserve)
   const worthwhile = affordable ?? best
   const plan = worthwhile ?? findPlan(NO_FEES) ?? everything
   const preparation = sumFees({ ...plan, claimIds: [], redeems: false }, fees ?? NO_FEES)
@@ -212,7 +212,7 @@ export async function readRedemption(
     fee: fees && sumFees(plan, fees),
     losesMoney: worthwhile === undefined && plan.due > 0n,
     leftOver: everything.due - plan.due,
-    neededBalance: affordable === undefined && preparation > 0n ? preparation + reserve : 0n,
+    neededBalance: affordable === undefined && preparation > 0n ? preparation + safeReserve : 0n,
   }
 }
 
