@@ -80,11 +80,14 @@ const BALANCE = object('', {
   block: integer('The number of the block that was read.'),
   time: unixSeconds('The time of that block.'),
   rates: array(
-    object('What stakers earned after fees, over about 7 and 30 days. Empty before two balance proofs.', {
-      growth: number('The growth of the share price in the period.', 'fraction of 1'),
-      yearly: number('The APR, without compounding.', 'fraction of 1'),
-      days: number('The length of the period, from one balance proof to another.', 'days'),
-    }),
+    object(
+      'What stakers earned after fees, over about 7 and 30 days. Empty before two balance proofs, and during a slashing pause.',
+      {
+        growth: number('The growth of the share price in the period.', 'fraction of 1'),
+        yearly: number('The APR, without compounding.', 'fraction of 1'),
+        days: number('The length of the period, from one balance proof to another.', 'days'),
+      },
+    ),
   ),
   dailyGrowth: wei('What `value` gains in a day at the first rate. It is 0 if there is a warning.'),
   lastProofAt: LAST_PROOF_AT,

@@ -6,7 +6,8 @@ export const REFUSAL_MEANINGS = {
   DEPOSIT_TOO_SMALL: 'the amount is below the minimum deposit',
   NETWORK_FULL: 'the amount exceeds what the producers’ bonds allow to be staked now',
   SLASHING_PAUSE: 'a slashing pause is active',
-  STALE_PRICE: 'deposits are closed until the next balance proof',
+  STALE_PRICE:
+    'deposits are closed until the next balance proof. The warning with this code begins while they are open',
   SHARES_WORTHLESS: 'the network has lost nearly all its ETH, and accepts no deposits',
   INSUFFICIENT_BALANCE: 'the account holds too little of a token',
   ALLOWANCE_TOO_LOW: 'the contract is not approved to spend that much',
